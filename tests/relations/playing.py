@@ -8,6 +8,7 @@ from itertools import count
 from pathlib import Path
 from unittest.mock import patch
 
+from tclearn.config.faults import hospital_of
 from tclearn.crypto.digest import sha256
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.simulation.coalition.bootstrap import bootstrap
@@ -16,6 +17,7 @@ from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.state.cosigner import Cosigner
 from tclearn.simulation.coalition.wire.signer import Signer
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
+from tclearn.simulation.engine.synchroniser import Synchroniser
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.writing import measuring, running
 from tclearn.studies.execution.outcomes import measure_run
@@ -50,7 +52,7 @@ class Played:
         self.keys = case.keys()
         self.scenario = load_keys(self.keys, folder)
         self._folder = folder
-        self._measures = {}
+        self._variants = {}
 
     @property
     def faults(self):
@@ -98,16 +100,20 @@ class Played:
 
     def measure(self, keys, fidelity="full"):
         """The measures of another scenario, or at another fidelity."""
-        name = json.dumps(keys), fidelity
-        if name not in self._measures:
-            with hashing_named_models(sha256) as digests:
+        return self.play(keys, fidelity)[1]
+
+    def play(self, keys, fidelity="full", unhelpful=()):
+        """The outcome and measures of another scenario; `unhelpful` ignore overdue requests."""
+        name = json.dumps(keys), fidelity, unhelpful
+        if name not in self._variants:
+            with hashing_named_models(sha256) as digests, _ignoring_overdue_requests(unhelpful):
                 _, outcome, row = run_replication(load_keys(keys, self._folder), fidelity)
             rounds = tuple(
                 replace(each, model_file=digests.get(each.model_file, each.model_file))
                 for each in outcome.rounds
             )
-            self._measures[name] = _list_measures(replace(outcome, rounds=rounds), row)
-        return self._measures[name]
+            self._variants[name] = outcome, _list_measures(replace(outcome, rounds=rounds), row)
+        return self._variants[name]
 
     def load(self, keys):
         return load_keys(keys, self._folder)
@@ -160,6 +166,17 @@ class PlayedInMemory(Played):
     def measures(self):
         _, outcome, row = self._replication
         return _list_measures(outcome, row)
+
+
+def _ignoring_overdue_requests(hospitals):
+    """Makes these hospitals ignore requests about overdue slots, as attackers do."""
+    serve = Synchroniser.serve
+
+    def serve_unless_overdue(self, asker, request, own_slot):
+        if not (request.is_overdue and hospital_of(self._instance) in hospitals):
+            serve(self, asker, request, own_slot)
+
+    return patch.object(Synchroniser, "serve", serve_unless_overdue)
 
 
 def _list_measures(outcome, row):

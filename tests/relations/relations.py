@@ -31,6 +31,7 @@ from tclearn.simulation.coalition.accounts import BLOCKED, SPLIT, Cause
 from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
+from tclearn.simulation.engine.adversary_plugin import find_adversary
 from tclearn.simulation.engine.findings import Invariant
 from tclearn.studies.execution.replication import measure_trial
 from tests.support.readers import list_denied_readers
@@ -352,7 +353,7 @@ def idle(played):
         if measures["acted"][index]:
             continue
         others = [each for at, each in enumerate(keys["faults"]) if at != index]
-        without = played.measure(keys | {"faults": others})
+        _, without = played.play(keys | {"faults": others}, unhelpful=_list_unhelpful(fault))
         outage_count = without["outages"] + _count_added_outages(played, index, without["acted"])
         # Hospitals retransmit if they may be lied to, or if messages may be lost.
         but = f"{about_faults}|{COSTS}" if fault.lies or fault.loses_messages else about_faults
@@ -362,12 +363,20 @@ def idle(played):
             more_honest = without["honest_models"] - measures["honest_models"]
             more_lost = without["lost_models"] - measures["lost_models"]
             yield "only its rounds are lost in addition", 0 <= more_lost <= more_honest, True
+        if fault.kind == "poison" and not fault.stolen_key and "recall" in keys:
+            but += "|_us$"  # a poisoner examines no model in its window, which saves time
+            yield "no more validation", measures["validate_us"] <= without["validate_us"], True
         if others and (fault.lies or fault.stops):
             but += f"|{INVARIANTS}|stranded"  # they promise nothing to a hospital that is faulty
         yield from compare(measures, without | {"outages": outage_count}, but=but)
     if played.case.seed % 4 == 0 and not played.faults and measures["termination"] == "held":
         late = {"kind": "crash", "hospital": 2, "at": f"{measures['simulated_us'] + 200_000} us"}
         yield from compare(measures, played.measure(keys | {"faults": [late]}), but=about_faults)
+
+
+def _list_unhelpful(fault):
+    """The hospitals that ignore requests about overdue slots, even while this fault is idle."""
+    return fault.subjects if fault.byzantine and not find_adversary([fault]) else ()
 
 
 def _count_added_outages(played, index, acted_without):
@@ -413,9 +422,9 @@ def barriers(played):
         played.load(played.keys | {"ledger": {"barrier_every": every}})
     except ScenarioError:
         return  # combinations.md: encrypted sums need a run in one piece
-    without = played.measures
+    plain_run, without = played.outcome, played.measures
     if played.scenario.ledger.barrier_every is not None:
-        without = played.measure(played.keys | {"ledger": {}})
+        plain_run, without = played.play(played.keys | {"ledger": {}})
     measures, unbroken, resumed = played.play_and_resume(
         played.keys | {"ledger": {"barrier_every": every}}
     )
@@ -424,6 +433,9 @@ def barriers(played):
     is_timed = played.has_requests or not list_kinds(played) <= UNTIMED_KINDS
     is_timed = is_timed or played.keys["network"].keys() != {"latency"}
     is_timed = is_timed or "proposal_timeout" in played.keys.get("protocol", {})
+    if any(fault.period.start_us for fault in played.faults):
+        # A timed outage may halt the ledger in another phase, in which timers run for ever.
+        without, measures = _count_stall(plain_run, without), _count_stall(unbroken, measures)
     yield from compare(
         without,
         measures,
@@ -440,6 +452,13 @@ def barriers(played):
             "resumed learning",
             *(each.findings["learning"].reason for each in (resumed, unbroken)),
         )
+
+
+def _count_stall(outcome, measures):
+    """The measures, with a stall counted as a halt; a run out of time stays undecided."""
+    is_stalled = outcome.reason.startswith("stalled: only retransmissions remained")
+    is_halt = is_stalled and measures["termination"] == "undecided"
+    return measures | {"termination": "violated"} if is_halt else measures
 
 
 def protocol(played):

@@ -192,3 +192,31 @@
   pieces:
     - "training: {scheme: fedavg}"
     - "faults: [{kind: silence, hospital: 2, until_round: 1}, {kind: crash, hospital: 4, at: 198 ms}]"
+- name: an idle liar ignores requests about an overdue slot
+  relation: idle
+  seed: 910058
+  pieces:
+    - "training: {scheme: fedavg}"
+    - "network: {uplink: 1 Mbit/s, graph: lossy.gml, retransmit: never}"
+    - "faults: [{kind: equivocate, hospital: 2, what: proposal, from_round: 5, until_round: 5}]"
+    - "faults: [{kind: silence, hospital: 4, until_round: 4}]"
+- name: a hospital needs a crashed peer and an idle liar leaves no correct quorum
+  relation: idle
+  seed: 910101
+  pieces:
+    - "training: {scheme: fedavg}"
+    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-5: {threshold: 2, validators: [1, 5]}}}"
+    - "faults: [{kind: crash, hospital: 1, at: 1 ms}, {kind: equivocate, hospital: 3, until_round: 1}]"
+- name: an idle poisoner examines no model
+  relation: idle
+  seed: 910113
+  pieces: ["recall: {}", "faults: [{kind: poison, hospital: 1, attack: within, from_round: 3}]"]
+- name: a barrier moves a lasting partition from the ballots to the nomination
+  relation: barriers
+  seed: 910254
+  pieces:
+    - "notices: [{kind: opinion, hospital: 1, from_round: 1}, {kind: roll-back, hospital: 1, from_round: 1}]"
+    - "protocol: {proposal_timeout: 30 min}"
+    - "training: {optimizer: adamw, learning_rate: 0.1, steps: 6}"
+    - "faults: [{kind: equivocate, hospital: 4, until_round: 3}]"
+    - "faults: [{kind: partition, groups: [[3, 1], [4, 2]], start: 496 ms, heal: never}]"
