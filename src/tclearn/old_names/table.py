@@ -221,6 +221,7 @@ MOVED: Final = {
     "reports.chain.ledger_part": "reports.run.ledger_part",
     "reports.chain_picture": "reports.chain.picture",
     "reports.chart": "reports.charts.chart",
+    "reports.charts.one_third": "reports.study.axes",
     "reports.contact_sheet": "reports.data.contact_sheet",
     "reports.curves": "reports.run.curves",
     "reports.data_dictionary": "reports.data.dictionary",
