@@ -26,6 +26,7 @@ from pathlib import Path
 stored, result = map(Path, sys.argv[1:3])
 stored.mkdir()
 (stored / "noise").write_bytes(random.Random(0).randbytes({size}))
+(stored / "scenario.yaml").write_text("costs: " + str({costs}))
 seen = {{"read": {{line: {{"status": status}} for line, status in {statuses}.items()}}}}
 result.write_text(json.dumps([seen, ["command audit"]]))
 """
@@ -34,7 +35,7 @@ COPIED = "tests/releases/record.py", "tests/releases/commands.toml"
 
 
 class Repository:
-    def __init__(self, root, version="1.2.0", size=10, statuses=STATUSES):
+    def __init__(self, root, version="1.2.0", size=10, statuses=STATUSES, costs="'default'"):
         self.root = root
         files = {
             **{name: (ROOT / name).read_text("utf-8") for name in COPIED},
@@ -44,7 +45,7 @@ class Repository:
             "src/tclearn/__init__.py": f"__version__ = {version!r}",
             "tests/__init__.py": "",
             "tests/releases/inputs/run.yaml": "",
-            "tests/releases/probe.py": PROBE.format(size=size, statuses=statuses),
+            "tests/releases/probe.py": PROBE.format(size=size, statuses=statuses, costs=costs),
             "tests/support/places.py": "import pathlib\nROOT = pathlib.Path(__file__).parents[2]",
             "tests/vectors/format.json": "{}",
         }
@@ -132,6 +133,11 @@ def test_a_development_version_is_not_released(tmp_path):
 
 def test_a_record_that_is_too_large_is_not_released(tmp_path):
     assert f"over {RECORD_BYTES_MAX:,}" in Repository(tmp_path, size=RECORD_BYTES_MAX).refusal()
+
+
+def test_a_record_with_an_absolute_path_is_not_released(tmp_path):
+    repository = Repository(tmp_path, costs="Path('costs.yaml').absolute()")
+    assert repository.refusal().splitlines()[1:] == ["  ./scenario.yaml"]
 
 
 def test_a_command_that_is_refused_unexpectedly_stops_the_release(tmp_path):

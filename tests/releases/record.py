@@ -24,7 +24,7 @@ import sys
 import tarfile
 import tomllib
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import TemporaryDirectory, gettempdir
 
 import pandas as pd
 from packaging.version import Version
@@ -155,7 +155,17 @@ def find_flaw(folder: Path, refused: list[str]) -> str | None:
     size = sum(file.stat().st_size for file in folder.iterdir())
     if size > RECORD_BYTES_MAX:
         return f"the record has {size:,} bytes, over {RECORD_BYTES_MAX:,}: shorten its runs"
+    if names := list_files_with_local_paths(folder / "files.tar.xz"):
+        return "\n  ".join(["these files contain an absolute path of this machine:", *names])
     return None
+
+
+def list_files_with_local_paths(archive_file: Path) -> list[str]:
+    """The archived files that name the temporary folder, the repository or the environment."""
+    prefixes = [os.fsencode(f"{folder}{os.sep}") for folder in (gettempdir(), ROOT, sys.prefix)]
+    with tarfile.open(archive_file) as archive:
+        files = {each.name: file.read() for each in archive if (file := archive.extractfile(each))}
+    return [name for name, data in files.items() if any(prefix in data for prefix in prefixes)]
 
 
 def git(*words: str) -> str:
