@@ -47,7 +47,7 @@ STEP_MAX = 1e4
 """The most that a weight may change in a round. Overflow would get the whole model rejected."""
 
 TARGET = 0
-"""The index of the class at which the attack `insist` aims: here `benign`."""
+"""The index of the class at which the `insist` attack aims: here `benign`."""
 
 
 def find_member(hospital):

@@ -79,7 +79,7 @@ def _state_need(cases: Sequence[_Case], unit: str) -> str:
         outcome = f"a {failure} was rare enough" if is_rare else f"no {failure} occurred"
         words = f"{outcome} with up to {_write_amount([fewest], unit)} faulty"
     elif exceptions["undecided"]:
-        return f"it is undecided how many {unit}s a {failure} takes"
+        return f"it is undecided how many {unit}s it takes to cause a {failure}"
     else:
         return f"a {failure} was not tried with any faulty {unit}"
     remarks = [f"{what} in {plural(count, 'case')}" for what, count in exceptions.items() if count]

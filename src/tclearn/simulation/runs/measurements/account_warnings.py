@@ -52,7 +52,7 @@ def warn_of_idle_faults(accounts: Accounts) -> Iterator[str]:
         names = _list(
             name for account in idle if account.kind == kind for name in account.hospitals
         )
-        fault = f"the '{kind}' fault of {names}" if names else f"a fault '{kind}'"
+        fault = f"the '{kind}' fault of {names}" if names else f"the '{kind}' fault"
         yield f"{fault} never acted, so this run does not test it: {OCCASIONS[kind].value}"
 
 
