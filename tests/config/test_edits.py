@@ -211,3 +211,29 @@ def test_a_study_does_not_inherit_optional_proofs(base: str, tmp_path: Path) -> 
     text = f"study: x\nbase: {base}\nfidelity: learning\nquestion: {{kind: mean, of: test_score}}"
     (family,) = plan(parse_study(text, "x.yaml", tmp_path)).families
     assert family.task.scenario.proof is None
+
+
+@pytest.mark.parametrize(
+    "attack", ["missed-class, missed: malignant", "backdoor, trigger: {mean radius: 3}"]
+)
+@pytest.mark.parametrize("change", [["attack=mine.py"], ["attack=own", "file=mine.py"]])
+def test_a_custom_attack_does_not_inherit_the_target_of_a_built_in_one(
+    attack: str, change: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("mine.py").touch()
+    text = f"scenario: x\nfaults: [{{kind: poison, hospital: 1, attack: {attack}, called: benign}}]"
+    found, notes = loaded(*(f"faults.0.{setting}" for setting in change), text=text)
+    fault = found.faults[0]
+    assert (fault.attack, fault.trigger, fault.called) == ("own", None, None)
+    assert "faults.0.called" in notes[0]
+
+
+def test_a_declared_target_stays_when_another_custom_attack_is_chosen(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("other.py").touch()
+    fault = "{kind: poison, hospital: 1, attack: mine.py, trigger: {age: 3}, called: ill}"
+    found, _ = loaded("faults.0.attack=other.py", text=f"scenario: x\nfaults: [{fault}]")
+    assert (found.faults[0].trigger, found.faults[0].called) == ({"age": 3}, "ill")

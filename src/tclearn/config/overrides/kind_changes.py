@@ -11,6 +11,9 @@ KIND_KEYS: Final = ("kind", "attack", "distribution")
 """The keys whose value decides which other keys a mapping may have."""
 _PLUGIN_KINDS: Final = ("module", "own")
 """The kinds that can be abbreviated to the path of a Python file."""
+_TARGET_KEYS: Final = frozenset({"trigger", "called"})
+"""The keys that declare what a custom attack plants. It does not inherit them from a built-in
+attack, because its code may do something else."""
 
 _DEPENDENT_KEYS: Final[Mapping[YamlPath, Mapping[str, tuple[str, ...]]]] = {
     ("data", "partition"): {"alpha": ("dirichlet", "quantity"), "wards": ("by-site",)},
@@ -40,7 +43,13 @@ def find_stale_keys(
 ) -> list[str]:
     """The keys of a mapping that its former kind had, and its present one does not."""
     old, new = list_keys_of_kind(before, path, grammar), list_keys_of_kind(after, path, grammar)
+    if _is_custom_attack(after) and not _is_custom_attack(before):
+        new -= _TARGET_KEYS
     return [key for key in after if key in old - new] if new else []
+
+
+def _is_custom_attack(mapping: Mapping[str, Tree]) -> bool:
+    return _allows({"const": "own"}, mapping.get("attack", ""))
 
 
 def find_implied_kind(
