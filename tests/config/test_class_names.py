@@ -29,6 +29,12 @@ def test_a_class_may_be_a_number_in_python():
     assert MissedClass.model_validate(fault).missed == "1"
 
 
+def test_a_class_may_have_a_long_name():
+    name = "an answer in a survey " * 20
+    fault = {"kind": "poison", "hospital": "a", "attack": "missed-class", "missed": name}
+    assert MissedClass.model_validate(fault | {"called": name}).called == name
+
+
 def test_a_study_sweeps_classes_that_are_digits(tmp_path):
     rows = (f"{row},{row % 3}" for row in range(300))
     (tmp_path / "digits.csv").write_text("\n".join(["x,digit", *rows]))

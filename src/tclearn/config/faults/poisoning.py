@@ -19,7 +19,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..mistakes import Problem
 from ..needs import Need
-from ..schema.data_section import Word
+from ..schema.data_section import ClassName
 from ..schema.fields import (
     FACTOR_MAX,
     NUMBER_OR_WORD,
@@ -110,10 +110,10 @@ class MissedClass(Poison):
     fraction_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="fraction")
     """The fraction of the `missed` class whose labels change."""
 
-    missed: Word
+    missed: ClassName
     """The class that is relabelled."""
 
-    called: Word
+    called: ClassName
     """The false label that the `missed` class is given."""
 
 
@@ -138,7 +138,7 @@ class Backdoor(Poison):
     """The features of the trigger, with the values that the model receives: standard deviations
     from the mean, or raw values if `data.prepare` neither scales nor normalises them."""
 
-    called: Word
+    called: ClassName
     """The class that the trigger should produce."""
 
     factor: Factor = 1.0
@@ -367,7 +367,7 @@ class PluginAttack(Poison):
     trigger: _Trigger | None = None
     """A trigger whose success is measured, written as for `backdoor`. Your code must plant it."""
 
-    called: Word | None = None
+    called: ClassName | None = None
     """The class that the trigger should produce."""
 
     @property

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from .data_section import Word
+from .data_section import ClassName
 from .fields import (
     FACTOR_MAX,
     HospitalRef,
@@ -27,7 +27,7 @@ class ReportedBackdoor(Section):
     """The features of the trigger, with the values that the model receives: standard deviations
     from the mean, or raw values if `data.prepare` neither scales nor normalises them."""
 
-    called: Word
+    called: ClassName
     """The class that the trigger is said to produce."""
 
     to: Annotated[tuple[HospitalRef, ...], Listed] = ()
