@@ -99,12 +99,6 @@ def test_a_pickle_finds_a_class_by_the_old_name_of_its_module(old, name, new, tm
     assert done.stdout == f"tclearn.{new}\n", done.stderr
 
 
-def test_a_module_that_was_merged_into_another_still_imports(tmp_path):
-    code = "from tclearn.reports.charts.one_third import THIRD_MARK; print(THIRD_MARK[0])"
-    done = run_python(code, folder=tmp_path)
-    assert done.stdout == "one third\n", done.stderr
-
-
 def test_the_module_that_python_loads_at_its_start_knows_every_old_package():
     assert startup.PACKAGES == PACKAGES
 

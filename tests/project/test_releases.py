@@ -36,6 +36,7 @@ from tclearn.ledger.format import versions
 from tclearn.ledger.format.block import CORE_LABEL, decode_block, encode_block
 from tclearn.ledger.storage.segments import read_records
 from tclearn.loading.scenario import load
+from tclearn.old_names.table import new_name
 from tclearn.studies.definition.plan import plan
 from tests.releases import probe
 from tests.releases.record import HERE, REFUSED, write_inputs
@@ -384,6 +385,27 @@ def test_every_public_name_of_a_release_exists(stored, unpack, written_today):
     expected = [line for line in public if not line.startswith("type ")]
     missing = [line for line in expected if names.isdisjoint({line, probe.generalise(line)})]
     assert not missing, "\n".join(missing)
+
+
+@pytest.mark.parametrize("release", NUMBERED)
+def test_every_module_of_a_release_exists_or_has_a_new_name(release):
+    """`test_old_names.py` checks that an old name imports the module of its new name."""
+    packages = "src/tclearn", "consensus", "crypto", "fl", "ledger"
+    words = "git", "ls-tree", "-r", "--name-only", commit_of(release), *packages
+    listed = subprocess.run(words, cwd=ROOT, capture_output=True, text=True)
+    if listed.returncode:
+        pytest.skip("this checkout lacks the commit of the release")
+    files = [file for file in listed.stdout.splitlines() if file.endswith(".py")]
+    paths = {file.removeprefix("src/tclearn/").removesuffix(".py") for file in files}
+    names = {f"tclearn/{path}".removesuffix("/__init__").replace("/", ".") for path in paths}
+    assert len(names) > 900
+
+    def exists(name):
+        path = ROOT.joinpath("src", *name.split("."))
+        return path.with_suffix(".py").exists() or (path / "__init__.py").exists()
+
+    # The package `scenarios` exists only at run time.
+    assert {name for name in names if not exists(new_name(name))} <= {"tclearn.scenarios"}
 
 
 def test_public_attributes_keep_their_types(unpack):
