@@ -136,10 +136,8 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
 def _empty_outlying(codings: list[_Coding], name: str, spec: TableSpec) -> list[_Coding]:
     """Treat a code such as 999 = "Not tested" as missing if it lies outside all sites' values."""
     values = {value for coding in codings for value in coding.certain}
-    positive = MissingValues(spec.positive)  # matches every spelling of a number
-    are_positive = not spec.negative and all(value in positive for value in values)
-    if name == spec.label and (are_positive or not _has_range(values)):
-        return codings  # the code may be the outcome's second class
+    if _lacks_second_class(values, name, spec):
+        return codings  # the code may be that class
     gaps, emptied = spec.gaps(name), []
     for coding in codings:
         outlying = {
@@ -149,6 +147,15 @@ def _empty_outlying(codings: list[_Coding], name: str, spec: TableSpec) -> list[
         missing = {code for code in outlying if not _is_declared_value(code, name, spec)}
         emptied.append(replace(coding, meanings=meanings, unknown=coding.unknown | missing))
     return emptied
+
+
+def _lacks_second_class(values: set[str], name: str, spec: TableSpec) -> bool:
+    """Whether a column is the label or the survival event, and these values are of one class."""
+    positive = MissingValues((*spec.positive, *spec.event))  # matches every spelling of a number
+    are_positive = all(value in positive for value in values)
+    if name == spec.label:
+        return (are_positive and not spec.negative) or not _has_range(values)
+    return bool(spec.event) and name in spec.targets[1:] and are_positive and not spec.censored
 
 
 def _is_declared_value(code: str, name: str, spec: TableSpec) -> bool:

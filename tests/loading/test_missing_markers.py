@@ -116,6 +116,7 @@ def test_an_outcome_with_two_codes_keeps_a_distant_one():
         ("classification", "label: outcome, test: {x: 9}"),
         ("classification", "label: outcome, columns.categories: [x], missing.values: ['']"),
         ("survival", "targets: [crp, x], event: [1], censored: [2, 9], missing.drop_rows: [x]"),
+        ("survival", "targets: [crp, x], event: [1, 2]"),
         ("multi-label", "targets: [x], findings: {present: [1], absent: [2, 9]}"),
     ],
 )
