@@ -98,7 +98,8 @@ def read_runs(study, where):
 
 def find_column(label):
     label = label.lower().replace("that fork", "agreement").replace("that halt", "termination")
-    label = label.replace("with a wrong decision", MEASURES["judgement"].heading.lower())
+    for words in "with a wrong decision", "that decide correctly":
+        label = label.replace(words, MEASURES["judgement"].heading.lower())
     named = [of for of in MEASURES if MEASURES[of].heading.lower() in label]
     return max(named, key=lambda of: len(MEASURES[of].heading))
 
@@ -110,7 +111,7 @@ def compute(label, note, study, where):
         return compute(found[1], note, study, where) - compute(found[1], note, study, reference)
     of = find_column(label)
     values = [row[of] for row in read_runs(study, where)]
-    if label.endswith("holds"):
+    if label.endswith(("holds", "decide correctly")):
         return values.count("held") / len(values)
     if label.endswith("undecided"):
         return values.count("undecided") / len(values)
