@@ -13,7 +13,7 @@ from tclearn.fl.data.advice.coding_warnings import remark_on_codes
 from tclearn.fl.data.advice.column_warnings import collect_warnings
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.errors import DataError
-from tclearn.fl.semantics import SEMANTICS
+from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.reports.data.dictionary import collect_remarks

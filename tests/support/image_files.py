@@ -10,7 +10,8 @@ from PIL import Image
 
 from tclearn.fl.data.sources import read_described
 from tclearn.fl.errors import DataError
-from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS
+from tclearn.fl.past_semantics import SEMANTICS
+from tclearn.fl.semantics import CURRENT_SEMANTICS
 
 
 def read(path, spec=None, size=None, *, semantics=CURRENT_SEMANTICS.number):

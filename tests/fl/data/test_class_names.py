@@ -10,7 +10,7 @@ from tclearn.fl.data.arrivals import blocks_by_rate
 from tclearn.fl.data.patient_groups import group_patients
 from tclearn.fl.data.sources import read_described
 from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.semantics import SEMANTICS
+from tclearn.fl.past_semantics import SEMANTICS
 
 FRACTIONS = Fractions(100_000, 200_000, 100_000)
 

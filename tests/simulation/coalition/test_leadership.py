@@ -2,7 +2,8 @@
 
 import pytest
 
-from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS_OF_RELEASES
+from tclearn.fl.past_semantics import SEMANTICS_OF_RELEASES
+from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tests.support.campaign import CAMPAIGN
 from tests.support.member_search import MemberSearch
 

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from tclearn.analysis.exploration.halting import ONLY_ONCE_SILENT
-from tclearn.fl.semantics import SEMANTICS
+from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.simulation.coalition import accounts
 from tclearn.simulation.coalition.evaluation import HeldOutScores
 from tclearn.simulation.coalition.learning.setup import privacy

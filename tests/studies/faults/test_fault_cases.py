@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.config.user_code.permission import code_allowed
-from tclearn.fl.semantics import SEMANTICS
+from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.loading.scenario import parse, resolved_yaml
 from tclearn.simulation.adversaries import FaultTimeline
 from tclearn.studies.execution.cell import build_scenario, parse_faults, replications

@@ -5,7 +5,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from tclearn.config.user_code.permission import code_is_allowed
-from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS, SEMANTICS_OF_RELEASES
+from tclearn.fl.past_semantics import SEMANTICS, SEMANTICS_OF_RELEASES
+from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
 from tclearn.ledger.audit.target import (

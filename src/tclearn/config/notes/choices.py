@@ -9,7 +9,8 @@ from copy import deepcopy
 from functools import cache
 from typing import Any, Final
 
-from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS
+from tclearn.fl.past_semantics import SEMANTICS
+from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.formatting.humanize import join_names
 
 from ..constraints.guide import with_guide_defaults

@@ -20,7 +20,8 @@ from tclearn.config.schema.units import PPM
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
-from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS
+from tclearn.fl.past_semantics import SEMANTICS
+from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.loading.scenario import check_code
 
 from ..adversaries import FaultTimeline, expand_faults

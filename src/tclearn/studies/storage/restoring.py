@@ -8,7 +8,7 @@ from itertools import chain
 from pathlib import Path
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.semantics import SEMANTICS, SEMANTICS_OF_RELEASES
+from tclearn.fl.past_semantics import SEMANTICS, SEMANTICS_OF_RELEASES
 
 from ..definition.earlier_releases import is_early_study
 from ..execution.task import CellTask

@@ -11,7 +11,7 @@ from typing import Final
 
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.semantics import SEMANTICS
+from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.ledger.membership import DECLARED
 from tclearn.ledger.state import ChainState
 

@@ -27,8 +27,8 @@ from tclearn.config.user_code.plugin_checkpoints import (
 from tclearn.config.user_code.plugin_refs import file_part
 from tclearn.config.user_code.plugins import read_content, read_siblings, read_sought
 from tclearn.fl.errors import DataError
+from tclearn.fl.past_semantics import FIRST_SEMANTICS
 from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
-from tclearn.fl.semantics import FIRST_SEMANTICS
 from tclearn.ledger.audit.target import LEDGER_FOLDER
 from tclearn.ledger.storage.folder_names import private_file
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
