@@ -92,6 +92,7 @@ def test_there_are_not_more_faulty_hospitals_than_hospitals(count: int) -> None:
         ({"kind": "twin"}, "lie"),
         ({"kind": "equivocate"}, "lie"),
         ({"kind": "poison", "attack": "nan"}, "lie"),
+        ({"kind": "mine.py"}, "lie"),
     ],
 )
 def test_what_faults_are_there_for(fault: dict[str, object], purpose: Purpose) -> None:

@@ -52,5 +52,5 @@ def _list_early_targets(task: CellTask) -> tuple[NodeId, ...]:
         return tuple(chain(*sorted(task.groups, key=len, reverse=True)))
     sets = sets_of(task.scenario)
     is_scp = task.scenario.protocol.name == "scp"
-    targets = find_smallest(sets, purpose_of(task.fault or {}), deletion=is_scp)
+    targets = find_smallest(sets, purpose_of(task.fault), deletion=is_scp)
     return tuple(name for name in sets if name in targets)
