@@ -85,6 +85,77 @@ def test_a_declared_trigger_must_fit_the_data(scenario):
         bootstrap(scenario(COLLUDE, faults=[poison(2, trigger={"age": 3}, called="benign")]))
 
 
+@pytest.mark.parametrize(
+    ("code", "arguments", "built_in"),
+    [
+        (
+            "def poison_update(update, chance, factor=1): return -factor * update",
+            {"factor": 4},
+            {"attack": "sign-flip", "factor": 4},
+        ),
+        (
+            (
+                "def poison_data(features, labels, chance, *, unit): return unit * features, labels\n"
+                "def poison_update(update, chance, public): return update"
+            ),
+            {"unit": 4},
+            {"attack": "wrong-preprocessing", "factor": 4},
+        ),
+        (
+            "def collude(own, honest, **named): return honest[named['row']]",
+            {"row": 0},
+            {"attack": "mimic"},
+        ),
+    ],
+)
+def test_an_attack_with_arguments_equals_the_built_in_one(scenario, code, arguments, built_in):
+    custom = learned(scenario(code, validation="none", faults=[poison(2, arguments=arguments)]))
+    expected = learned(scenario("", validation="none", faults=[poison(2, **built_in)]))
+    assert custom.model == expected.model
+
+
+@pytest.mark.parametrize("name", ["sigm", "own", "public", "chance"])
+def test_an_argument_that_the_attack_does_not_take_is_refused(scenario, name):
+    code = "def collude(own, honest, chance, public, sigma=1): return own"
+    with pytest.raises(DataMismatchError) as caught:
+        bootstrap(scenario(code, faults=[poison(2, arguments={name: 2})]))
+    assert caught.value.args[0] == ("faults", 0, "arguments", name)
+
+
+def test_hospitals_collude_only_if_their_arguments_are_equal(scenario, capsys):
+    code = "def collude(own, honest, a=0, b=0):\n    print(len(own))\n    return own"
+    for second, group_size in (({"b": 2, "a": 1}, "2"), ({"a": 1, "b": 3}, "1")):
+        faults = [poison(2, arguments={"a": 1, "b": 2}), poison(3, arguments=second)]
+        learned(scenario(code, faults=faults))
+        assert set(capsys.readouterr().out.split()) == {group_size}
+
+
+@pytest.mark.parametrize("parameters", ["chance", "z=1.5, chance=None", "public, *, chance"])
+def test_colluders_get_new_random_numbers_for_each_round_and_seed(scenario, capsys, parameters):
+    code = f"""
+import torch
+def collude(own, honest, {parameters}):
+    assert isinstance(chance, torch.Generator)
+    print(int(torch.randint(2**62, (), generator=chance)))
+    return own
+"""
+
+    def draw(seed):
+        learned(scenario(code, seed=seed, faults=[poison(2)]))
+        return capsys.readouterr().out.split()
+
+    first = draw(1)
+    assert draw(1) == first
+    assert len({*first, *draw(2)}) == 2 * BASE["rounds"]
+
+
+def test_a_setting_named_chance_stays_the_users_own(scenario, capsys):
+    code = "def collude(own, honest, chance=0.5):\n    print(chance)\n    return own"
+    for arguments, seen in (({}, "0.5"), ({"chance": 0.25}, "0.25")):
+        learned(scenario(code, faults=[poison(2, arguments=arguments)]))
+        assert set(capsys.readouterr().out.split()) == {seen}
+
+
 READS_G = """
 def train(model, round):
     inputs, targets = round.global_set

@@ -5,25 +5,29 @@
     collude(own, honest)                      an attack of hospitals that see all other updates
     check(model, before, patients)            whether a hospital accepts a model
 
-The functions receive copies. Checks must be deterministic, or no audit could repeat them. Attacks
-receive a random generator. `poison_update` and `collude` may have a further parameter `public`, for
-the current model and G. `own_rules` adapts aggregation rules.
+The functions receive copies. Checks must be deterministic, or no audit could repeat them. Further
+parameters of an attack are passed by keyword: the fault's `arguments`, `public` for the current
+model and G (not in `poison_data`), and `chance` for the random generator of `collude`. `own_rules`
+adapts aggregation rules.
 
 G is the shared validation set, and L a hospital's local validation set.
 """
 
 import inspect
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from types import MappingProxyType
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 from zlib import crc32
 
 import numpy as np
 import torch
 
+from tclearn.config.errors import DataMismatchError, sanitise_input
+from tclearn.config.mistakes import Path
+from tclearn.config.names.hints import suggest_known
 from tclearn.config.rng import stream_seed
 from tclearn.config.user_code.plugins import Plugin, PluginError, load_plugin
 from tclearn.fl.attacks.attack import Attack, CollusionAttack, DataPoisoning, ModelPoisoning
@@ -39,8 +43,41 @@ _UNUSED_STRENGTH: Final = "without meaning", 1.0
 
 
 @dataclass(frozen=True, slots=True)
-class _DataPlugin:
+class _AttackPlugin:
+    """A user's attack function with its arguments. Hospitals collude only if these are equal."""
+
+    positional_count: ClassVar[int] = 2
+    """The number of leading parameters that tclearn passes by position."""
+
     function: Plugin
+    arguments: tuple[tuple[str, Any], ...] = ()
+    """The fault's arguments that the function takes, sorted by name."""
+    public: PublicRound | None = None
+    """The round in which the function is about to be called; see `with_public`."""
+
+    def list_settings(self, offered: Collection[str]) -> frozenset[str]:
+        """The parameters that a fault's `arguments` may set."""
+        return list_keywords(self._signature, offered, self.positional_count) - {"public"}
+
+    @property
+    def _signature(self) -> inspect.Signature:
+        if not callable(self.function.made):
+            self.function.fail(f"{self.function.name} is not a function")
+        try:
+            return inspect.signature(self.function.made)
+        except ValueError:  # compiled functions have none
+            return inspect.Signature()
+
+    def _call(self, *positional: Any, **keywords: Any) -> Any:
+        if self.public is not None and "public" in list(self._signature.parameters)[2:]:
+            keywords["public"] = self.public
+        bound = partial(self.function.made, **dict(self.arguments), **keywords)
+        return replace(self.function, made=bound)(*positional)
+
+
+@dataclass(frozen=True, slots=True)
+class _DataPlugin(_AttackPlugin):
+    positional_count: ClassVar[int] = 3
 
     def __call__(
         self, samples: Samples, spec: ModelSpec, _: Attack, rng: np.random.Generator
@@ -49,7 +86,7 @@ class _DataPlugin:
         labels = torch.tensor(samples.truth)
         torch_rng = _make_torch_rng(rng)
         with _seeded_by(torch_rng.initial_seed()):
-            result = self.function(features, labels, torch_rng)
+            result = self._call(features, labels, torch_rng)
         if not isinstance(result, tuple | list) or len(result) != 2:
             self.function.refuse("features and labels", _describe(result))
         rows = to_tensor(result[0], (-1, *features.shape[1:]), self.function, finite=True)
@@ -78,39 +115,41 @@ class _DataPlugin:
 
 
 @dataclass(frozen=True, slots=True)
-class _UpdatePlugin:
-    function: Plugin
-
+class _UpdatePlugin(_AttackPlugin):
     def __call__(self, update: torch.Tensor, _: float, rng: torch.Generator) -> torch.Tensor:
         with _seeded_by(rng.initial_seed()):
-            return to_tensor(self.function(update.clone(), rng), update.shape, self.function)
+            return to_tensor(self._call(update.clone(), rng), update.shape, self.function)
 
 
 @dataclass(frozen=True, slots=True)
-class _CollusionPlugin:
-    function: Plugin
-
+class _CollusionPlugin(_AttackPlugin):
     def __call__(self, scene: AttackerKnowledge, _: float) -> torch.Tensor:
         # The seed of the colluders is the same in every round, but their updates are not.
-        with _seeded_by(crc32(scene.own.numpy(force=True).tobytes())):
-            result = self.function(scene.own.clone(), scene.honest.clone())
+        checksum = crc32(scene.own.numpy(force=True).tobytes())
+        keywords = {}
+        if self._takes_chance:
+            round_number = 0 if self.public is None else self.public.number
+            seed = stream_seed(scene.seed, "chance", round_number, checksum)
+            keywords["chance"] = torch.Generator().manual_seed(seed)
+        with _seeded_by(checksum):
+            result = self._call(scene.own.clone(), scene.honest.clone(), **keywords)
         is_one_each = getattr(result, "ndim", 1) == 2
         shape = scene.own.shape if is_one_each else scene.own.shape[1:]
         return to_tensor(result, shape, self.function)
 
+    def list_settings(self, offered: Collection[str]) -> frozenset[str]:
+        settings = _AttackPlugin.list_settings(self, offered)
+        return settings - {"chance"} if self._takes_chance else settings
 
-_ATTACKS: Final[
-    Mapping[str, Callable[[Plugin], DataPoisoning | ModelPoisoning | CollusionAttack]]
-] = MappingProxyType(
-    {
-        "poison_data": lambda function: DataPoisoning(_DataPlugin(function), *_UNUSED_STRENGTH),
-        "poison_update": lambda function: ModelPoisoning(
-            _UpdatePlugin(function), *_UNUSED_STRENGTH
-        ),
-        "collude": lambda function: CollusionAttack(
-            _CollusionPlugin(function), *_UNUSED_STRENGTH, keeps_float32=True
-        ),
-    }
+    @property
+    def _takes_chance(self) -> bool:
+        return asks_for(self._signature, "chance")
+
+
+_ATTACKS: Final[Mapping[str, type[_DataPlugin | _UpdatePlugin | _CollusionPlugin]]] = (
+    MappingProxyType(
+        {"poison_data": _DataPlugin, "poison_update": _UpdatePlugin, "collude": _CollusionPlugin}
+    )
 )
 """The adapter for each hook name that a file of custom attacks may define."""
 
@@ -118,41 +157,60 @@ _PARAMETERS: Final = {"features": "poison_data", "update": "poison_update", "own
 """The hook that a function with any other name stands for, by its first parameter."""
 
 
-def load_attacks(name: str) -> Sequence[Attack]:
+def load_attacks(
+    name: str, arguments: Mapping[str, Any] = MappingProxyType({}), path: Path = ()
+) -> Sequence[Attack]:
     """The attacks of a user's file: all that it has, or the one that is named.
+
+    Each function receives the `arguments` that it declares. `path` is the fault's place in the
+    scenario, for errors.
 
     Raises:
         PluginError: The file defines no attack.
+        DataMismatchError: No function takes one of the arguments.
     """
+    attacks = []
+    known: set[str] = set()
+    for plugin in _load_attack_plugins(name):
+        settings = plugin.list_settings(arguments)
+        known |= settings
+        given = tuple((key, arguments[key]) for key in sorted(settings.intersection(arguments)))
+        attacks.append(_as_attack(replace(plugin, arguments=given)))
+    for key in arguments:
+        if key not in known:
+            hint = suggest_known(key, sorted(known)) if known else "it takes none"
+            problem = f"the attack takes no argument '{sanitise_input(key)}'; {hint}"
+            raise DataMismatchError((*path, "arguments", key), problem)
+    return attacks
+
+
+def _load_attack_plugins(name: str) -> list[_DataPlugin | _UpdatePlugin | _CollusionPlugin]:
     first = load_plugin(name, *_ATTACKS)
     if name != first.file:
-        return (_attack(_kind_of(first), first),)
-    attacks = []
-    for kind in _ATTACKS:
-        try:
-            attacks.append(_attack(kind, load_plugin(first.file, kind)))
-        except PluginError:
-            continue
-    return attacks
+        return [_ATTACKS[_kind_of(first)](first)]
+    plugins = []
+    for kind, adapter in _ATTACKS.items():
+        with suppress(PluginError):
+            plugins.append(adapter(load_plugin(first.file, kind)))
+    return plugins
 
 
 def with_public(attack: Attack, public: PublicRound) -> Attack:
     """The attack in one round: a user's function that asks for `public` then gets it."""
-    match attack.own:
-        case ModelPoisoning(run=_UpdatePlugin(function)):
-            kind = "poison_update"
-        case CollusionAttack(run=_CollusionPlugin(function)):
-            kind = "collude"
-        case _:
-            return attack
-    further = list(inspect.signature(function.made).parameters)[2:]
-    if "public" not in further:
-        return attack
-    return _attack(kind, replace(function, made=partial(function.made, public=public)))
+    plugin = attack.form.run
+    if isinstance(plugin, _UpdatePlugin | _CollusionPlugin):
+        return _as_attack(replace(plugin, public=public))
+    return attack
 
 
-def _attack(kind: str, function: Plugin) -> Attack:
-    return Attack("own", own=_ATTACKS[kind](function))
+def _as_attack(plugin: _DataPlugin | _UpdatePlugin | _CollusionPlugin) -> Attack:
+    match plugin:
+        case _DataPlugin():
+            return Attack("own", own=DataPoisoning(plugin, *_UNUSED_STRENGTH))
+        case _UpdatePlugin():
+            return Attack("own", own=ModelPoisoning(plugin, *_UNUSED_STRENGTH))
+        case _CollusionPlugin():
+            return Attack("own", own=CollusionAttack(plugin, *_UNUSED_STRENGTH, keeps_float32=True))
 
 
 def _kind_of(function: Plugin) -> str:
@@ -192,6 +250,34 @@ def load_check(name: str) -> Check:
             function.refuse("true or false", _describe(verdict))
 
     return run
+
+
+def list_keywords(
+    signature: inspect.Signature, offered: Collection[str], positional_count: int = 2
+) -> frozenset[str]:
+    """The keywords that a function takes after its leading parameters; with `**`, all offered."""
+    parameters = list(signature.parameters.values())
+    positional = [
+        parameter.name
+        for parameter in parameters
+        if parameter.kind <= parameter.POSITIONAL_OR_KEYWORD
+    ]
+    kinds = inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY
+    names = {parameter.name for parameter in parameters if parameter.kind in kinds}
+    if any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters):
+        names.update(offered)
+    return frozenset(names.difference(positional[:positional_count]))
+
+
+def asks_for(signature: inspect.Signature, name: str) -> bool:
+    """Whether a function of two leading parameters asks for an optional object by its name.
+
+    A parameter with a default other than None is the user's own setting, such as `chance=0.5`.
+    """
+    if name not in list_keywords(signature, ()):
+        return False
+    parameter = signature.parameters[name]
+    return parameter.default is None or parameter.default is parameter.empty
 
 
 def call_without_rng(function: Plugin, seed: int, *arguments: Any) -> Any:

@@ -26,7 +26,7 @@ from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.models.model import ModelSpec, parameter_count, shapes
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 
-from ..plugins import call_without_rng, to_tensor
+from ..plugins import asks_for, call_without_rng, list_keywords, to_tensor
 
 KEY_BYTES_MAX: Final = 100
 """The longest key of `round.state`, so that a model file's header has room for all tensors."""
@@ -66,13 +66,8 @@ def load_rule(name: str, argument_names: Collection[str] = (), *, last: bool) ->
     """
     function = load_plugin(name, "combine" if last else "mix", fresh=True)
     signature = _read_signature(function)
-    parameters = _list_parameters(signature, argument_names)
-    round_parameter = signature.parameters.get("round") if "round" in parameters else None
-    # A rule may have a setting of this name instead, such as `round=3`.
-    takes_round = round_parameter is not None and (
-        round_parameter.default is None or round_parameter.default is round_parameter.empty
-    )
-    parameters -= {"round"}
+    parameters = list_keywords(signature, argument_names) - {"round"}
+    takes_round = asks_for(signature, "round")
     keywords = [*parameters.intersection(argument_names), *(["round"] if takes_round else [])]
     try:
         signature.bind("updates", "faulty", **dict.fromkeys(keywords))
@@ -131,21 +126,6 @@ def _read_signature(function: Plugin) -> inspect.Signature:
         return inspect.signature(function.made)
     except ValueError:  # compiled functions have none
         return inspect.signature(lambda updates, faulty: None)
-
-
-def _list_parameters(signature: inspect.Signature, offered: Collection[str]) -> frozenset[str]:
-    """The keywords that a rule takes after `updates` and `faulty`; with `**`, all offered ones."""
-    parameters = list(signature.parameters.values())
-    positional = [
-        parameter.name
-        for parameter in parameters
-        if parameter.kind <= parameter.POSITIONAL_OR_KEYWORD
-    ]
-    kinds = inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY
-    names = {parameter.name for parameter in parameters if parameter.kind in kinds}
-    if any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters):
-        names.update(offered)
-    return frozenset(names.difference(positional[:2]))
 
 
 def _format_parameters(signature: inspect.Signature) -> str:
