@@ -95,10 +95,10 @@ def test_a_declared_trigger_must_fit_the_data(scenario):
         ),
         (
             (
-                "def poison_data(features, labels, chance, *, unit): return unit * features, labels\n"
+                "def poison_data(features, labels, chance, *, k): return k * features, labels\n"
                 "def poison_update(update, chance, public): return update"
             ),
-            {"unit": 4},
+            {"k": 4},
             {"attack": "wrong-preprocessing", "factor": 4},
         ),
         (
