@@ -5,9 +5,12 @@
 The runs are `quickstart`; from six hospitals on, it trains a logistic model on `scanners`. A
 sampling profiler assigns the time of the event loop to the parts in `UNAVOIDABLE`, whose sum is the
 lower bound, or to the simulator's overhead. Imports, setup and baselines are not counted.
+The bound leaves out deliveries, whose number grows with the square of the hospitals, so the table
+also gives the overhead per delivered message.
 """
 
 import argparse
+import csv
 import signal
 from collections import Counter
 from collections.abc import Iterator
@@ -77,10 +80,14 @@ def measure(hospital_count: int, round_count: int) -> list[str]:
         with sampling() as spent_us, catch_warnings(action="ignore"):
             tclearn.run("quickstart", run, settings=settings, workers=1)
         size_mb = megabytes(run)
+        with (run / "metrics" / "messages.csv").open(encoding="utf-8") as file:
+            message_count = sum(int(pair["message_count"]) for pair in csv.DictReader(file))
     parts_s = [spent_us[part] / 1e6 for part in UNAVOIDABLE]
     total_s = sum(parts_s) + spent_us[OVERHEAD] / 1e6
     times = [f"{seconds:.2f}" for seconds in (*parts_s, total_s)]
-    return [str(hospital_count), *times, f"{total_s / sum(parts_s):.1f}", f"{size_mb:.0f}"]
+    ratio = f"{total_s / sum(parts_s):.1f}"
+    per_message = [f"{message_count:,}", f"{spent_us[OVERHEAD] / message_count:.0f}"]
+    return [str(hospital_count), *times, ratio, *per_message, f"{size_mb:.0f}"]
 
 
 def main() -> None:
@@ -89,7 +96,8 @@ def main() -> None:
     parser.add_argument("--hospitals", type=int, nargs="+", default=[5, 20, 50])
     parser.add_argument("--rounds", type=int, default=10)
     options = parser.parse_args()
-    headings = ["hospitals", *UNAVOIDABLE, "all rounds", "ratio", "disk, MB"]
+    per_message = ["messages", "overhead per message, µs"]
+    headings = ["hospitals", *UNAVOIDABLE, "all rounds", "ratio", *per_message, "disk, MB"]
     print(f"| {' | '.join(headings)} |\n{'|---' * len(headings)}|")
     for count in options.hospitals:
         print(f"| {' | '.join(measure(count, options.rounds))} |", flush=True)

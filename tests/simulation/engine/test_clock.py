@@ -2,6 +2,7 @@
 
 import random
 from dataclasses import replace
+from math import inf
 
 import pytest
 
@@ -9,10 +10,10 @@ from tclearn.config.networks.network import NetworkSection
 from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.calendar_clock import WINDOW_US, CalendarClock
-from tclearn.simulation.engine.simpy_clock import SimpyClock
+from tclearn.simulation.engine.simpy_clock import PERIOD_US, SimpyClock
 from tests.support.trials import MINUTE_US, coalition, faults
 
-SPREADS = [3, WINDOW_US, 5 * WINDOW_US, 1000 * WINDOW_US]
+SPREADS = [3, 2 * PERIOD_US, WINDOW_US, 5 * WINDOW_US, 1000 * WINDOW_US]
 NETWORKS = {
     "ties": {"latency": {"distribution": "constant", "value": "20 ms"}},
     "lossy": {"loss": "10 %", "retransmit": "never"},
@@ -30,7 +31,15 @@ def clock(request):
     return request.param()
 
 
-def gossip(clock, seed, spread):
+class PlainClock(SimpyClock):
+    """Gives every call to simpy at once."""
+
+    def __init__(self):
+        super().__init__()
+        self._near_us = inf
+
+
+def gossip(clock, seed, spread, *, pauses=False):
     """Play events that schedule or cancel others, often for the same time; return their log."""
     rng, log, owners = random.Random(seed), [], [object(), object()]
 
@@ -55,6 +64,11 @@ def gossip(clock, seed, spread):
 
     for start in range(5):
         clock.call(delay_us(), happen, start)
+    while pauses and not clock.quiet:
+        clock.play(lambda next_us: log.append(next_us) or rng.random() < 0.1)
+        if rng.random() < 0.02:
+            clock.forget()
+        happen(("pause", clock.horizon_us))
     clock.play()
     return [*log, clock.now_us]
 
@@ -66,6 +80,15 @@ def test_the_calendar_queue_runs_events_in_the_order_of_simpy(seed, spread):
     log = gossip(CalendarClock(), seed, spread)
     assert len(log) > 300
     assert log == gossip(SimpyClock(), seed, spread)
+
+
+@pytest.mark.parametrize("pauses", [False, True])
+@pytest.mark.parametrize("spread", SPREADS)
+@pytest.mark.parametrize("seed", range(3))
+def test_calls_that_wait_outside_simpy_run_in_the_order_of_simpy(seed, spread, pauses):
+    log = gossip(SimpyClock(), seed, spread, pauses=pauses)
+    assert len(log) > 300
+    assert log == gossip(PlainClock(), seed, spread, pauses=pauses)
 
 
 @pytest.mark.slow

@@ -1,16 +1,26 @@
 """What a network does to messages: loss, copies, order, stabilisation, firewalls, delays."""
 
+import random
 from collections import Counter
 from collections.abc import Callable
+from itertools import islice
 from typing import Any
 
+import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.config.faults import Delay, Firewall, Partition
+from tclearn.config.networks.network import Uniform
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.engine.network.channel import BACKOFF_MAX_US, RETRIES_MAX, Traffic
+from tclearn.simulation.engine.network.channel import (
+    BACKOFF_MAX_US,
+    RETRIES_MAX,
+    FaultyChannel,
+    Traffic,
+)
+from tclearn.simulation.engine.network.delays import delays_over, whole_delays_over
 from tclearn.simulation.engine.network.network import RoutedNetwork
 from tclearn.simulation.engine.network.partitions import collect_disturbances
 from tclearn.simulation.engine.network.topology import build_graph
@@ -385,6 +395,49 @@ def test_a_delay_slows_what_a_hospital_and_its_twin_send() -> None:
     run.send_at(0, 3, slot=2, sender=TWIN, to=A)
     run.send_at(0, 4, slot=2, sender=A, to=C)
     assert run.arrivals() == [(10_000, 1), (10_000, 4), (1_310_000, 2), (1_310_000, 3)]
+
+
+# The faster channels
+
+
+@pytest.mark.parametrize("latency", [CONSTANT, UNIFORM])
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {},
+        {"bandwidth": "3 Mbit/s"},
+        {"graph": "path", "bandwidth": "7 kbit/s"},
+        {"graph": "path", "bandwidth": "3 Mbit/s", "links": [[A, B, {"bandwidth": "11 kbit/s"}]]},
+    ],
+)
+def test_the_faster_channels_give_the_results_of_the_general_one(latency, keys, monkeypatch):
+    def observe():
+        run, rng, seen = Run({"latency": latency} | keys), random.Random(1), []
+        for number in range(300):
+            pair, size_bytes = rng.sample([A, B, C, TWIN], 2), rng.randrange(100_000)
+            transfer_us = run.network.transfer_us(*pair, size_bytes)
+            was_carrying = run.network.is_carrying(*pair)
+            run.network.send(*pair, number, size_bytes)
+            seen.append(transfer_us and (transfer_us, was_carrying, run.network.is_carrying(*pair)))
+        return run.arrivals(), seen, run.network.traffic(), run.network.losses()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(FaultyChannel, "send", None)  # it must not be used
+        fast = observe()
+    monkeypatch.setattr(RoutedNetwork, "_is_reliable", lambda *_: False)
+    assert len(fast[0]) == 300
+    assert fast == observe()
+
+
+def test_delays_are_python_numbers_in_the_order_in_which_they_were_drawn():
+    latency = Uniform.model_validate(UNIFORM)
+    expected = np.random.default_rng(1).uniform(1000, 50_000, 3000).tolist()
+    delays, whole = (
+        list(islice(over([latency], lambda: np.random.default_rng(1)), 3000))
+        for over in (delays_over, whole_delays_over)
+    )
+    assert (delays, whole) == (expected, [round(delay) for delay in expected])
+    assert ({*map(type, delays)}, {*map(type, whole)}) == ({float}, {int})
 
 
 # Everything at once
