@@ -8,6 +8,7 @@ from typing import Any
 
 from pandas import DataFrame
 
+from tclearn.config.overrides.changes import split_setting
 from tclearn.config.parsing.document import Document, find
 from tclearn.loading.frame_check import review_frame
 from tclearn.loading.scenario import complete_document
@@ -60,7 +61,7 @@ def plan_on_frame(
 
 def _follows_frame(setting: str, document: Document) -> bool:
     """Whether a setting changes the data or the hospitals of all cells."""
-    key = setting.partition("=")[0].strip()
+    key = split_setting(setting)[0].strip()
     section = key.removeprefix("scenario.").partition(".")[0]
     return section in ("data", "hospitals") and find(document.tree, ("sweep", key)) is None
 

@@ -1,5 +1,6 @@
 """Sets a value in a document, for `--set`, the axes of a study and a study's own keys alike."""
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from copy import deepcopy
 from typing import Any, Final, NamedTuple
@@ -19,6 +20,7 @@ from ..overrides.kind_changes import (
 )
 from ..parsing.document import Assignment, Document, refuse_all
 from ..parsing.grammar import JsonSchema, default_at
+from ..parsing.selectors import find_hospital_key
 from ..parsing.spelling import spell_choice, spell_out
 from ..parsing.yaml_loader import DEPTH_MAX, Tree, advise_on_null, dotted, read_yaml
 from ..schema.data_section import find_source_keys
@@ -30,6 +32,13 @@ from ..schema.withdrawals import without_ids
 
 OVERRIDES_MAX: Final = 1000
 """The most overrides of one file."""
+
+_TAGGED_KEY: Final = re.compile(
+    r"[^=]*\b(?:places|quorum_sets|uplinks)\.[^.=]+=[^=\[{]+(?==)"
+    r"|[^=]*\bconflicts\.[^.=]+=[^=\[{]+(?== *\[)"
+)
+"""The key of a setting that contains a tag, such as `network.uplinks.zone=far`. The value of a
+conflict may itself be a tag, so there only a list in brackets shows where the key ends."""
 
 
 def _no_dots(_: YamlPath) -> bool:
@@ -46,6 +55,13 @@ class Override(NamedTuple):
     """What notes call the setting: the option and its key, as the user typed it."""
 
 
+def split_setting(setting: str) -> tuple[str, str, str]:
+    """Split a setting into its key, the `=` that follows it (if any), and its value."""
+    if tagged := _TAGGED_KEY.match(setting):
+        return tagged[0], "=", setting[tagged.end() + 1 :]
+    return setting.partition("=")
+
+
 def read_overrides(
     settings: Sequence[str], example: str, qualify: Callable[[str], str] = str
 ) -> Iterator[Override]:
@@ -59,7 +75,7 @@ def read_overrides(
     if len(settings) > OVERRIDES_MAX:
         raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(settings)}")
     for setting in settings:
-        key, equals, text = qualify(setting).partition("=")
+        key, equals, text = split_setting(qualify(setting))
         key, text = normalise_text(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
         typed = f"--set {sanitise_input(without_ids(setting))}"
         if not (key and equals):
@@ -67,7 +83,7 @@ def read_overrides(
         value = read_yaml(text, lambda _, typed=typed: typed, {}, (key,))  # type: ignore[misc]  # a default binds it now
         if value is None:
             raise ScenarioError(f"{typed}: {key}: no value; {advise_on_null(key, 'give one')}")
-        author = f"--set {sanitise_input(normalise_text(setting.partition('=')[0]))}"
+        author = f"--set {sanitise_input(normalise_text(split_setting(setting)[0]))}"
         yield Override(key, value, Place(typed, is_override=True), author)
 
 
@@ -133,6 +149,7 @@ class Setter:
         while True:
             step, rest = self._split_first_step(container, path, rest)
             if isinstance(container, dict):
+                step = self._match_hospital(path, step)
                 rest = fit_steps(dotted((*path, step)), container.get(step), rest)
             if not rest:
                 break
@@ -184,6 +201,12 @@ class Setter:
             del self._document.lines[below]
         self._document.overrides[path] = self._place
         self._document.overrides.update(places)
+
+    def _match_hospital(self, path: YamlPath, key: str) -> str:
+        """Let a key edit the entry of the same hospital, even if that is spelled differently."""
+        if path[:1] == ("scenario",):  # in a study
+            return find_hospital_key(self._document.tree["scenario"], path[1:], key)
+        return find_hospital_key(self._document.tree, path, key)
 
     def _expand(self, section: dict[str, Tree], path: YamlPath, change: dict[str, Tree]) -> None:
         """Write out a short form of which a part is about to change."""

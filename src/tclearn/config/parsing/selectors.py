@@ -102,12 +102,36 @@ def resolve_selectors(document: Document) -> None:
         is_removed = str(former).partition("/")[0] not in hospitals
         return former if is_removed else selected
 
-    for path, selector in _find(document, (*_SINGLE, *(f"{pattern}.*" for pattern in _LISTS))):
-        at(document.tree, path[:-1])[path[-1]] = name(selector)
-    for path, mapping in _find(document, _KEYED):
-        if isinstance(mapping, dict):
-            _rename_keys(document, path, name)
+    _rename_selectors(document, name)
     _resolve_tags(document)
+
+
+def resolve_last(document: Document, hospitals: Sequence[str]) -> None:
+    """Replace only `last` and `last-N` with names, so that they survive a change of hospitals."""
+
+    def name(selector: Any) -> Any:
+        is_from_end = _FROM_END.fullmatch(str(selector).partition("/")[0])
+        return select_hospital(selector, hospitals) if is_from_end else selector
+
+    _rename_selectors(document, name)
+
+
+def find_hospital_key(scenario: Tree, path: YamlPath, key: str) -> str:
+    """Return the key under which the mapping at a path already has the hospital that `key` selects.
+
+    If the mapping has no such entry, or is not keyed by hospitals, this is `key` itself.
+    """
+    pattern = ".".join("*" if isinstance(step, int) else step for step in path)
+    if pattern not in _KEYED or key in (entries := at(scenario, path)):
+        return key
+    hospitals = read_hospitals(find(scenario, ("hospitals",)))
+
+    def name(selector: str) -> Any:
+        if hospitals:
+            return select_hospital(selector, hospitals)
+        return selector if _SIGN in selector else hospital_name(selector) or selector  # by site
+
+    return next((written for written in entries if name(written) == name(key)), key)
 
 
 def select_hospital(selector: Any, hospitals: Sequence[str]) -> Any:
@@ -169,6 +193,15 @@ def _find(document: Document, patterns: Iterable[str]) -> Iterator[tuple[YamlPat
         steps = tuple(int(step) if step.isdigit() else step for step in pattern.split("."))
         for path in matches(document.tree, steps):
             yield path, at(document.tree, path)
+
+
+def _rename_selectors(document: Document, name: Callable[[Any], Any]) -> None:
+    """Replace each value and key that selects a hospital with what `name` returns for it."""
+    for path, selector in _find(document, (*_SINGLE, *(f"{pattern}.*" for pattern in _LISTS))):
+        at(document.tree, path[:-1])[path[-1]] = name(selector)
+    for path, mapping in _find(document, _KEYED):
+        if isinstance(mapping, dict):
+            _rename_keys(document, path, name)
 
 
 def _rename_keys(document: Document, path: YamlPath, name: Callable[[str], str]) -> None:
