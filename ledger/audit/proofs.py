@@ -28,6 +28,7 @@ from ..format.norm import (
     check_total,
     check_update_proof,
 )
+from ..format.open_collection import OPEN_SLOTS_MAX
 from ..storage.blobs import BlobStore
 from .finding import Counters
 
@@ -45,8 +46,20 @@ class _ProofContext:
     direction: Digest | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class _Collected:
+    """A collection of masked updates whose proofs were checked."""
+
+    height: int
+    commitments: list[bytes | None]
+    """The commitment of each update; None if its proof is missing or invalid."""
+
+
 class ProofAudit:
-    """Checks the files that candidates name in addition to their models; each only once."""
+    """Checks the files that candidates name in addition to their models; each only once.
+
+    Blocks must arrive in the order of their heights, because earlier commitments are forgotten.
+    """
 
     def __init__(self, store: BlobStore, counters: Counters, report: Report) -> None:
         """Prepare the check.
@@ -63,10 +76,12 @@ class ProofAudit:
         self._store = store
         self._counters = counters
         self._report = report
+        self._height = 0
+        """The height of the last block; `_commitments` and `_totals` are those of this height."""
         self._commitments: dict[tuple[_ProofContext, UpdateEntry], bytes | None] = {}
         """The commitment of each checked update; None if its proof is missing or invalid."""
-        self._collected: dict[Digest, list[bytes | None]] = {}
-        """The commitments of each collection, by its core hash."""
+        self._collected: dict[Digest, _Collected] = {}
+        """The collections that a model may still follow, by their core hashes."""
         self._epochs: dict[Digest, tuple[NodeId, ...]] = {}
         """The members of each epoch, by the digest of its candidate."""
         self._totals: set[ModelCandidate] = set()
@@ -80,6 +95,8 @@ class ProofAudit:
             return
         rule = genesis_body.norm
         height = block.core.height
+        if height > self._height:
+            self._advance(height)
         if isinstance(candidate, EpochCandidate):
             self._epochs[candidate_digest(candidate)] = candidate.members
         if isinstance(candidate, CollectionCandidate):
@@ -90,7 +107,7 @@ class ProofAudit:
                 self._verify_commitment(rule, context, entry, height, masked=True)
                 for entry in candidate.updates
             ]
-            self._collected[core_hash(block.core)] = commitments
+            self._collected[core_hash(block.core)] = _Collected(height, commitments)
             self._check_masked(candidate, height)
         if not isinstance(candidate, ModelCandidate) or candidate.total is None:
             return
@@ -103,11 +120,22 @@ class ProofAudit:
             for entry in candidate.left_out:  # these are not in the total
                 self._verify_commitment(rule, context, entry, height)
         else:
-            # An unknown collection counts as an unverified proof, so the total is not opened.
-            commitments = self._collected.get(candidate.collection, [None])
+            # The chain accepts a model only for an open collection, so this one is known.
+            commitments = self._collected[candidate.collection].commitments
         if candidate not in self._totals:
             self._totals.add(candidate)
             self._check_total(rule, commitments, total, candidate.short_count, height)
+
+    def _advance(self, height: int) -> None:
+        """Forget the commitments that no block from this height on can refer to."""
+        self._height = height
+        self._commitments.clear()
+        self._totals.clear()
+        self._collected = {
+            value: collected
+            for value, collected in self._collected.items()
+            if height <= collected.height + OPEN_SLOTS_MAX
+        }
 
     def _check_masked(self, candidate: CollectionCandidate, height: int) -> None:
         """Check that the masked sum exists, and that each author signed its pledge."""

@@ -1,12 +1,16 @@
 """Tracks an *open* collection: a recorded set of masked updates whose model is still to come."""
 
 from dataclasses import dataclass
+from typing import Final
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from .block import Core, RecordType
 from .collection import CollectionCandidate
+
+OPEN_SLOTS_MAX: Final = 2
+"""The number of slots after a collection in which its model may be proposed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +43,7 @@ def open_collection_after(
     """
     body = core.body
     proposer = core.proposer
-    if before is not None and body is None and core.slot == before.slot + 1:
+    if before is not None and body is None and core.slot < before.slot + OPEN_SLOTS_MAX:
         return before
     if core.type is not RecordType.COLLECTED or proposer is None:
         return None

@@ -153,6 +153,12 @@ def test_the_audit_finds_a_false_count(exposed):
     assert audited(exposed, before_and_block(exposed, 3, short_count=0)[1]) == {"BAD_TOTAL"}
 
 
+def test_the_audit_finds_a_false_count_in_the_model_of_a_second_leader(exposed):
+    block = before_and_block(exposed, 3, short_count=0)[1]
+    late = replace(block, core=replace(block.core, height=4, slot=4))
+    assert audited(exposed, late) == {"BAD_TOTAL"}
+
+
 @pytest.mark.parametrize("aggregation", ["clear", "masking"])
 def test_hospitals_refuse_a_false_count(aggregation, tmp_path, monkeypatch):
     monkeypatch.setattr(
