@@ -16,9 +16,10 @@ from tclearn.crypto.keys.providers import liboqs
 from tclearn.ledger.audit import audit_run, replica
 from tclearn.ledger.errors import MachineError, StoreError
 from tclearn.loading.scenario import parse
-from tclearn.simulation.runs.reading import inputs
+from tclearn.simulation.runs.reading import anchoring, inputs
 from tclearn.simulation.runs.stored.walk import walk
 from tclearn.simulation.runs.writing import measuring, running
+from tests.support import program
 from tests.support.auditors import audit, denied, list_private
 from tests.support.interruption import resume, run_with_copy
 from tests.support.program import called, summary
@@ -102,6 +103,23 @@ def test_a_hospital_may_be_named_like_a_conflict_copy(tmp_path):
     names = "hospitals=[lyon, lyon-sud, nice, metz]"
     report = audit_run(tclearn.run(SMALL, tmp_path / "run", settings=[*SHORT, names]).path)
     assert (report.exit_status, len(report.replicas)) == (0, 4)
+
+
+@pytest.mark.parametrize("flags", [(), ("--quiet",), ("--json",)])
+def test_a_run_that_cannot_write_its_anchor_says_why(tmp_path, flags):
+    (tmp_path / "small.yaml").write_text(SMALL)
+    (tmp_path / "anchors").write_text("a file in the place of the folder")
+    done = program.tclearn("run", "small.yaml", "--set", "rounds=1", *flags, cwd=tmp_path)
+    assert done.returncode == 0
+    assert f"no anchor was written: anchors: {os.strerror(errno.EEXIST)}" in done.stderr
+
+
+def test_a_run_from_python_says_that_all_names_for_its_anchor_are_taken(tmp_path, capfd):
+    (tmp_path / "run.anchor.json").write_text("of an earlier run")
+    with patch.object(anchoring, "ANCHORS_MAX", 1):
+        result = tclearn.run(SMALL, tmp_path / "run", settings=SHORT)
+    assert result.anchor is None
+    assert result.anchor_warning in capfd.readouterr().err
 
 
 def test_a_whole_run_tells_git_to_keep_its_line_ends(honest):

@@ -188,7 +188,8 @@ def test_what_is_not_expected_has_status_1_and_what_is_undecided_3(tmp_path: Pat
     assert "agreement held, not as expected" in done.stdout
     limit = ("--set", "time_limit=50 ms")
     done = tclearn("run", "quickstart", *SHORT, *limit, "-q", cwd=tmp_path)
-    assert (done.returncode, done.stdout, done.stderr) == (3, "", "")
+    assert (done.returncode, done.stdout) == (3, "")
+    assert "undecided" in done.stderr
 
 
 @pytest.mark.slow

@@ -16,6 +16,7 @@ from tclearn.ledger.audit.pins import KnownRoot, KnownRoots
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.checkpoint import (
     Checkpoint,
+    Cosignature,
     Note,
     OtherSignature,
     cosign,
@@ -80,6 +81,35 @@ def test_an_anchor_is_the_same_bytes_whatever_the_order_of_its_replicas() -> Non
     backwards = replace(ANCHOR, replicas=ANCHOR.replicas[::-1])
     assert format_anchor(backwards) == format_anchor(ANCHOR)
     assert parse_anchor(format_anchor(backwards)) == ANCHOR
+
+
+def cosigned_by_all(count: int) -> Anchor:
+    """The anchor of a coalition in which every hospital has cosigned every log."""
+    names = sorted(f"h{number}" for number in range(count))
+    lines = tuple(Cosignature(log_origin(CHAIN, name), b"abcd", 1, bytes(2420)) for name in names)
+    replicas = [anchored(name, 3) for name in names]
+    return Anchor(
+        CHAIN, tuple(replace(each, note=Note(each.note.checkpoint, lines)) for each in replicas)
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("count", [150, REPLICAS_MAX])
+def test_the_anchor_of_a_large_coalition_keeps_each_root_and_its_owners_signature(count):
+    anchor = cosigned_by_all(count)
+    read = parse_anchor(format_anchor(anchor))
+    for before, after in zip(anchor.replicas, read.replicas, strict=True):
+        assert replace(after, note=before.note) == before
+        assert after.note.checkpoint == before.note.checkpoint
+        assert [line.name for line in after.note.signatures] == [log_origin(CHAIN, after.replica)]
+
+
+def test_an_anchor_keeps_all_cosignatures_if_they_fit(monkeypatch):
+    anchor = cosigned_by_all(3)
+    data = format_anchor(anchor)
+    assert data.decode() == json.dumps(json.loads(data), ensure_ascii=False, indent=2) + "\n"
+    monkeypatch.setattr("tclearn.ledger.transparency.anchor.ANCHOR_SIZE_MAX", len(data))
+    assert parse_anchor(format_anchor(anchor)) == anchor
 
 
 def test_a_replica_that_only_grew_matches_its_anchor() -> None:

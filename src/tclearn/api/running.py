@@ -82,6 +82,8 @@ def run_from_source(
                     warn=write_stderr,
                     engine=engine,
                 )
+    if result.anchor_warning is not None:
+        write_stderr(result.anchor_warning)
     if result.stopped_by is not None:
         write_stderr(f"the partial run is in {quote_word(str(result.path))}")
         signal.raise_signal(result.stopped_by)

@@ -1,6 +1,7 @@
 """The summary of a run as text and JSON."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import chain
 from typing import Final
 
@@ -27,7 +28,7 @@ from tclearn.formatting.parts import (
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.formatting.terminal import GAP
 from tclearn.osutil.signals import write_stderr
-from tclearn.simulation.engine.findings import Invariant, Status
+from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
 from tclearn.simulation.runs.summary_parts.gain import tabulate_gain
@@ -59,6 +60,7 @@ def run_output(
 
     Without `scenario`, that of the run's folder is read.
     """
+    notes = [] if result.anchor_warning is None else [result.anchor_warning]
     if scenario is not None:
         stored = result.path, result.summary, result.facts
         result = RunResult(*stored, scenario, result.stopped_by, result.anchor)
@@ -68,7 +70,16 @@ def run_output(
         data["advice"] = [{"why": step.why, "settings": step.settings} for step in advice]
     details = _list_details(result, repeat) if verbose else ()
     parts = chain(details, _summarise(result, advice))
-    return Output(parts, data, exit_status(result))
+    return Output(parts, data, exit_status(result), notes)
+
+
+def shorten_to_errors(output: Output, facts: Summary) -> Output:
+    """Reduce the output of a run for ``--quiet``: only an unexpected result is explained."""
+    errors = [
+        f"{name} {invariant.verdict}, which the scenario does not expect: {invariant.reason}"
+        for name, invariant in facts.unexpected.items()
+    ]
+    return replace(output, parts=(), notes=[*errors, *output.notes])
 
 
 def exit_status(result: RunResult) -> int:
@@ -111,6 +122,8 @@ def _summarise(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part]:
     answers["invariants"] = [*_describe_invariants(scenario, facts)]
     answers["advice"] = [*_describe_advice(advice)]
     answers["warning"] = [unsure(warning) for warning in facts.warnings or ()]
+    if facts.status in (Ending.STALLED, Ending.TIME_LIMIT):
+        answers["anchor"] = ["none was written, because the run did not finish"]
     answers["next"] = [Span(command_line(["tclearn", "report", str(result.path)]), code=True)]
 
     yield ""

@@ -78,6 +78,8 @@ class RunResult(Displayable):
         """The signal that interrupted the run, as far as this process knows."""
         self.anchor: Path | None = anchor
         """The file to which the run wrote its anchor, as far as this process knows."""
+        self.anchor_warning: str | None = None
+        """Why a finished run could not write its anchor, as far as this process knows."""
         self._allows_code = allow_code
         self._read_scenario = scenario
         self._reference: Reference | None = None

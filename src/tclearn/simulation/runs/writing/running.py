@@ -21,7 +21,7 @@ from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.providers.choice import choose
 from tclearn.errors import OUT_OF_MEMORY, is_out_of_memory, raise_if_out_of_memory
 from tclearn.formatting.shell import command_line
-from tclearn.ledger.errors import StoreError
+from tclearn.ledger.errors import LedgerError, StoreError
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
 from tclearn.loading.pinned_files import pin_model_checkpoints
 from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
@@ -295,11 +295,14 @@ def _execute(
         has_ended = outcome.ending is Ending.FINISHED
         if has_ended:
             directory.forget_barriers()
-    anchor = write_run_anchor(directory.path, summary) if has_ended else None
     stored = directory.path, summary.as_json(), summary
-    return RunResult(
-        *stored, stopped_by=outcome.stopped_by, anchor=anchor, allow_code=code_is_allowed()
-    )
+    result = RunResult(*stored, stopped_by=outcome.stopped_by, allow_code=code_is_allowed())
+    if has_ended:
+        try:
+            result.anchor = write_run_anchor(directory.path, summary)
+        except LedgerError as error:  # the run itself is complete, so it does not fail
+            result.anchor_warning = f"no anchor was written: {error}"
+    return result
 
 
 @contextmanager
