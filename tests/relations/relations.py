@@ -32,7 +32,7 @@ from tclearn.simulation.coalition.fl_only_limits import unsupported_reason
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.simulation.engine.adversary_plugin import find_adversary
-from tclearn.simulation.engine.findings import Invariant
+from tclearn.simulation.engine.findings import Ending, Invariant
 from tclearn.studies.execution.replication import measure_trial
 from tests.support.readers import list_denied_readers
 
@@ -456,8 +456,7 @@ def barriers(played):
 
 def _count_stall(outcome, measures):
     """The measures, with a stall counted as a halt; a run out of time stays undecided."""
-    is_stalled = outcome.reason.startswith("stalled: only retransmissions remained")
-    is_halt = is_stalled and measures["termination"] == "undecided"
+    is_halt = outcome.ending is Ending.STALLED and measures["termination"] == "undecided"
     return measures | {"termination": "violated"} if is_halt else measures
 
 
