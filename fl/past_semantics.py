@@ -16,6 +16,7 @@ _RELEASE_0_13: Final = replace(
 _RELEASE_0_12: Final = replace(
     _RELEASE_0_13,
     number=11,
+    rotates_wide_tables=False,
     empties_outlying_codes=False,
     paces_decryption=False,
     allows_three_decryptions=False,

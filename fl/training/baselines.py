@@ -344,7 +344,13 @@ def _fit(
     class_weights = weigh_classes(training, samples, spec.class_count)
     folds = learner.assign_folds()
     model = fit_linear(
-        spec.task, spec.class_count, samples, folds, class_weights, is_portable=spec.is_portable
+        spec.task,
+        spec.class_count,
+        samples,
+        folds,
+        class_weights,
+        is_portable=spec.is_portable,
+        rotates_wide_tables=training.rotates_wide_tables,
     )
     if learner.served_counts is not None:
         # By Bayes' rule, another prevalence changes only the intercepts. Class weights do not

@@ -53,14 +53,14 @@ def _draw_once(specification, **options):
     return _drawings[key]
 
 
-def _fit_once(task, output_count, samples, folds, class_weights=None, *, is_portable=False):
+def _fit_once(task, output_count, samples, folds, class_weights=None, **options):
     arguments = task, output_count, samples, folds, class_weights
-    fit = partial(linear_fit.fit_linear, *arguments, is_portable=is_portable)
+    fit = partial(linear_fit.fit_linear, *arguments, **options)
     if type(task) not in map(type, TASKS.values()):  # a user's task may have a state
         return fit()
     weights = None if class_weights is None else tuple(class_weights.tolist())
     rows = samples_digest(samples), folds.tobytes()
-    key = pickle.dumps(task), output_count, rows, weights, is_portable
+    key = pickle.dumps(task), output_count, rows, weights, tuple(options.items())
     if key not in _fitted_models:
         _fitted_models[key] = fit()
     return _fitted_models[key].clone()  # the caller shifts the intercepts in place
