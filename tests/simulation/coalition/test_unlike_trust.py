@@ -8,6 +8,7 @@ from tclearn.simulation.adversaries import FaultLog, FaultTimeline
 from tclearn.simulation.coalition.learning.combination.sum_sizes import count_encrypted_min
 from tclearn.simulation.coalition.monitor.awaited import Awaited
 from tclearn.simulation.engine.plan import plan_run
+from tclearn.simulation.runs.measurements.account_warnings import warn_of_hospitals
 from tests.support.engine import run
 from tests.support.unlike_trust import any_of, core_with, store_run, write_scenario
 
@@ -119,3 +120,38 @@ def test_a_hospital_that_needs_a_crashed_one_is_not_late_beside_a_liar(
     done = run(tmp_path, **keys, faults=faults, data={"semantics": semantics})
     assert list_ended(done.outcome) == "abc"
     assert bool(done.outcome.accounts.hospitals["e"].late) == is_late
+
+
+@pytest.mark.parametrize(
+    "pause",
+    [
+        {"kind": "silence", "hospital": "d", "from_round": 2, "until_round": 4},
+        {"kind": "partition", "groups": [["d"], [*"abce"]], "from_round": 2, "until_round": 4},
+        {"kind": "firewall", "senders": ["d"], "receivers": [*"abce"], "until_round": 4},
+        {"kind": "crash", "hospital": "d", "at": "0 s", "recover": "30 min"},
+    ],
+    ids=lambda fault: fault["kind"],
+)
+def test_a_hospital_that_waits_for_a_paused_peer_is_not_late(tmp_path, pause):
+    keys = core_with(e=any_of(4, "abde")) | {"rounds": 4, "training": {"scheme": "fedavg"}}
+    keys["protocol"]["proposal_timeout"] = "500 s"  # far longer than any work takes
+    accounts = run(tmp_path, **keys, faults=[pause]).outcome.accounts
+    assert accounts.hospitals["e"].used < accounts.hospitals["a"].used
+    assert accounts.hospitals["e"].late == 0
+
+
+@pytest.mark.parametrize(("threshold", "warning_count"), [(4, 1), (3, 0)])
+def test_a_run_names_the_paused_peer_that_a_hospital_needs(tmp_path, threshold, warning_count):
+    pause = {"kind": "silence", "hospital": "d", "until_round": 1}
+    stored = store_run(tmp_path, **core_with(e=any_of(threshold, "abde")), faults=[pause])
+    warnings = [*warn_of_hospitals(stored.scenario, stored.facts.accounts)]
+    assert ["without d" in warning for warning in warnings] == [True] * warning_count
+
+
+def test_a_slow_hospital_is_late_during_the_pause_of_a_peer_that_it_does_not_need(tmp_path):
+    keys = core_with(e=any_of(3, "abcd")) | {"rounds": 3, "training": {"scheme": "fedavg"}}
+    faults = [
+        {"kind": "silence", "hospital": "d", "until_round": 2},
+        {"kind": "delay", "hospital": "e", "extra": "1 min"},
+    ]
+    assert run(tmp_path, **keys, faults=faults).outcome.accounts.hospitals["e"].late == 3
