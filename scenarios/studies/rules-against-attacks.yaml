@@ -31,8 +31,11 @@ sweep:
     turned update x5: {faulty.fault: {kind: poison, attack: sign-flip, factor: 5, accepts: true}}
     noise: {faulty.fault: {kind: poison, attack: gaussian, sigma: 1, accepts: true}}
     a little: {faulty.fault: {kind: poison, attack: a-little, accepts: true}}
+    'a little, other side': {faulty.fault: {kind: poison, attack: a-little, deviations: -1.5, accepts: true}}
     turned mean x5: {faulty.fault: {kind: poison, attack: inner-product, factor: 5, accepts: true}}
     min-max: {faulty.fault: {kind: poison, attack: min-max, accepts: true}}
+    'min-max, other side': {faulty.fault: {kind: poison, attack: min-max, direction: subtract, accepts: true}}
+    each weight: {faulty.fault: {kind: poison, attack: just-kept, per_weight: true, accepts: true}}
     read the rules: {faulty.fault: {kind: poison, attack: within, accepts: true}}
 
 faulty:

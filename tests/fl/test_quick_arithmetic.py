@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from tclearn.fl.aggregation import rules
-from tclearn.fl.attacks.collusion import alie_attack
+from tclearn.fl.attacks.shifts import alie_attack
 from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, parameter_count
 from tclearn.fl.training.kernel import row_orders, shuffle_epochs, train_sets

@@ -11,10 +11,9 @@ from tclearn.fl.attacks.collusion import (
     STEPS,
     AttackerKnowledge,
     adaptive_attack,
-    alie_attack,
     inner_product,
-    min_max,
 )
+from tclearn.fl.attacks.shifts import alie_attack, min_max
 from tests.support.learning import BYZFL
 from tests.support.places import needs
 

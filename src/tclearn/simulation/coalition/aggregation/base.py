@@ -134,9 +134,12 @@ class Aggregation(ABC):
         return ()
 
     def begin_training(
-        self, number: int, base: Digest, file: bytes
+        self, number: int, base: Digest, file: bytes, abstaining: Set[NodeId] = frozenset()
     ) -> tuple[Pending[TrainedUpdate], Cost]:
-        """Begin to train the update of the slot `number`, from the model `base` in `file`."""
+        """Begin to train the update of the slot `number`, from the model `base` in `file`.
+
+        Colluders ignore the `abstaining` hospitals, which lack their patients' consent to train.
+        """
         slot = self._slot
         incarnation = slot.incarnation
         repeats_round = not slot.state.is_new and base == slot.state.model.tensors
@@ -144,7 +147,11 @@ class Aggregation(ABC):
         # Two sums then have the same base, and their difference would reveal an update that is in
         # only one. Training on a new random half of the records blurs that difference.
         draws_half = self.hides and (repeats_round or tests_group)
-        turn = Turn(slot.scenario, slot.state, number)
+        training_us = slot.costs.train_us(
+            slot.plan.training.sample_count(incarnation.data.train_count)
+        )
+        trained_at_us = incarnation.shared.now() + training_us
+        turn = Turn(slot.scenario, slot.state, number, trained_at_us, abstaining)
         validator = incarnation.validator
         if number != slot.number and incarnation.trainer.attacks(number):
             # In a pipeline, an attacker aims at the threshold that its base is about to set.
@@ -154,8 +161,7 @@ class Aggregation(ABC):
         update = incarnation.trainer.begin(
             number, file, slot.rules, threshold, on_random_half=draws_half, turn=turn
         )
-        sample_count = slot.plan.training.sample_count(incarnation.data.train_count)
-        return update, {Work.TRAIN: slot.costs.train_us(sample_count)}
+        return update, {Work.TRAIN: training_us}
 
     # For subclasses
 

@@ -24,8 +24,8 @@ from ..aggregation.masked import MaskedAggregation
 from ..aggregation.sabotage import SabotagedEncryption, SabotagedMasking, is_sabotaging
 from ..governance.agenda import Agenda
 from ..learning.combination.building import building_us
+from ..learning.participation import find_invited
 from ..learning.setup.privacy import BUDGET_SPENT
-from ..state.draft_rules import find_invited
 from ..state.memory import Training
 from ..state.slot import Slot
 from ..wire.handlers import check_sender, handles
@@ -178,7 +178,12 @@ class TrainingRound:
         # Each training has its own key, so that the end of a discarded one is ignored.
         self._memory.training_count += 1
         key = f"trained/{self._memory.training_count}"
-        update, cost = self.aggregation.begin_training(number, base, file)
+        state = self._slot.state
+        round_count = state.round_count + number - self._slot.number
+        abstaining = {
+            node for node in state.contributors if self._agenda.lacks_consent(node, round_count)
+        }
+        update, cost = self.aggregation.begin_training(number, base, file, abstaining)
         self._memory.training = Training(key, number, base, update)
         return (Compute(cost, key, number),)
 

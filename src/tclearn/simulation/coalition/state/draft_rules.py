@@ -5,12 +5,10 @@ them to each update and request that it receives, so that no other hospital can 
 invalid.
 """
 
-from collections.abc import Set
 from dataclasses import replace
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger import chain
 from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
@@ -27,10 +25,10 @@ from tclearn.ledger.format.notice import (
 from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX
 from tclearn.ledger.format.scalars import TEXT_SIZE_MAX
 from tclearn.ledger.membership import RefusedChange, names
-from tclearn.ledger.state import ChainState, build_roster
+from tclearn.ledger.state import ChainState
 
 from ..learning.combination.sum_sizes import count_encrypted_min
-from ..learning.participation import sample_authors
+from ..learning.participation import find_invited
 from ..wire.block_builder import rejected_core
 from ..wire.messages import Draft
 from .leadership import NEEDED_LEADER, leaves_too_few_leaders
@@ -67,16 +65,6 @@ def check_rules(scenario: Scenario, state: ChainState, draft: Draft) -> str:
     elif isinstance(candidate, QualityNotice):
         _check_scores(candidate, state)
     return refusal
-
-
-def find_invited(scenario: Scenario, state: ChainState, slot: int) -> Set[NodeId]:
-    """The hospitals whose turn it is to send an update in a slot, if the members stay."""
-    if scenario.training.scheme != "fedavg":
-        return {state.leader_at(slot)}
-    eligible = state.contributors
-    if state.genesis.masks:
-        eligible = frozenset(filter(state.search.admits, build_roster(state).nodes))
-    return sample_authors(scenario, eligible, slot)
 
 
 def _check_chain(state: ChainState, draft: Draft) -> str:

@@ -107,7 +107,7 @@ class ObservedRound:
             landscape=self._landscape,
             anchor=self._average(self._finite_others) if may_drop else None,
             seed=stream_seed(self.plan.seed, "collusion"),
-            dtype=self.plan.model.dtype,
+            spec=self.plan.model,
         )
 
     def assign(self, submitted: torch.Tensor) -> Deltas:

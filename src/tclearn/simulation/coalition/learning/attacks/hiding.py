@@ -11,6 +11,7 @@ from typing import Final, TypeAlias
 import torch
 
 from tclearn.config.faults import Hide, Poison
+from tclearn.config.faults.windows import Span
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.fl.update import l2_norm
@@ -19,7 +20,7 @@ from tclearn.ledger.state import ChainState
 
 from ....adversaries import FaultTimeline
 from ..combination.sum_sizes import count_summed_min
-from ..participation import sample_authors
+from ..participation import find_invited
 
 _VICTIMS_MAX: Final = 6
 """The most hospitals that adaptive attackers try as victims; each needs a search for an update."""
@@ -36,11 +37,25 @@ class Turn:
     state: ChainState
     """The chain before the slot; with `training.pipeline`, it may lack the last block."""
     slot: int
+    trained_at_us: int = 0
+    """The time at which the attackers' training ends; 0 in a run without simulated time."""
+    abstaining: Set[NodeId] = frozenset()
+    """The hospitals that may not train, for lack of their patients' consent."""
 
     @property
     def authors(self) -> Set[NodeId]:
-        """The hospitals that may submit an update."""
-        return sample_authors(self.scenario, self.state.contributors, self.slot)
+        """The hospitals that train in the slot, and whose update can reach the leader.
+
+        One that has been down or cut off since the last block may lack the model, so it is left out
+        even if it is back.
+        """
+        state = self.state
+        timeline = FaultTimeline.of(self.scenario)
+        span = Span(self._round_number, state.time_us, max(state.time_us, self.trained_at_us))
+        absent = timeline.find_absent(span) | timeline.find_cut_off(
+            state.leader_at(self.slot), span
+        )
+        return find_invited(self.scenario, state, self.slot) - absent - self.abstaining
 
     @property
     def is_retry(self) -> bool:

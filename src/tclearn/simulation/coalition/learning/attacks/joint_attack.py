@@ -110,9 +110,7 @@ class JointAttack:
     def _derive_from_honest(self) -> Deltas:
         """The updates of an attack that needs no trainings of colluders, records or rules."""
         honest = torch.stack([self.deltas[sender].result() for sender in self._honest])
-        knowledge = AttackerKnowledge(
-            honest, honest[:0], lambda _: True, dtype=self.plan.model.dtype
-        )
+        knowledge = AttackerKnowledge(honest, honest[:0], lambda _: True, spec=self.plan.model)
         delta = round_to_grid(collude(self.attack, knowledge))
         allies = (sender for sender in self._senders if self.attack in self._attacks(sender))
         return {NodeId(hospital_of(ally)): delta for ally in allies}
