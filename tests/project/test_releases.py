@@ -18,6 +18,7 @@ import warnings
 from contextlib import chdir
 from fnmatch import fnmatchcase
 from functools import cache
+from importlib import import_module
 from pathlib import Path
 
 import pandas as pd
@@ -39,7 +40,7 @@ from tclearn.loading.scenario import load
 from tclearn.old_names.table import new_name
 from tclearn.studies.definition.plan import plan
 from tests.releases import probe
-from tests.releases.record import HERE, REFUSED, write_inputs
+from tests.releases.record import HERE, REFUSED, list_exports, public_imports, write_inputs
 from tests.support import study_files
 from tests.support.campaign import CAMPAIGN, list_batches, thinned
 from tests.support.places import ROOT
@@ -371,6 +372,21 @@ def test_the_figures_of_the_early_releases_are_still_written(written_today):
     lines = (HERE / "early_figures.txt").read_text("utf-8").splitlines()
     _, _, names = written_today
     assert {each for each in lines if not each.startswith("#")} - names == set()
+
+
+def test_the_exported_names_of_the_early_releases_keep_their_arguments():
+    lines = (HERE / "early_exports.txt").read_text("utf-8").splitlines()
+    then = {line for line in lines if not line.startswith("#")}
+    imports = [line.split()[1] for line in then if line.startswith("import ")]
+    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+        assert then - set(probe.python_names(imports)) == set()
+
+
+def test_the_next_record_lists_the_names_of_every_all():
+    exports = set(list_exports(ROOT))
+    for module in "tclearn", "tclearn.config.faults", "tclearn.crypto.channel":
+        assert {f"{module}:{name}" for name in import_module(module).__all__} <= exports
+    assert exports <= set(public_imports(ROOT))
 
 
 @pytest.mark.campaign

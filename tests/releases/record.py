@@ -23,6 +23,7 @@ import subprocess
 import sys
 import tarfile
 import tomllib
+from collections.abc import Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory, gettempdir
 
@@ -39,6 +40,8 @@ RECORD_BYTES_MAX = 3_000_000
 IMPORT = re.compile(
     r"from ((?:tclearn|scenarios|ledger|fl|crypto|consensus)\b[\w.]*) import (\([^)]*\)|[\w, ]+)"
 )
+EXPORTS = re.compile(r"^__all__ = (\[.*?\])", re.DOTALL | re.MULTILINE)
+CORE_PACKAGES = ("consensus", "crypto", "fl", "ledger")
 
 
 def write_inputs(folder: Path, checkout: Path) -> None:
@@ -56,7 +59,7 @@ def write_inputs(folder: Path, checkout: Path) -> None:
 
 
 def public_imports(checkout: Path) -> list[str]:
-    """What `tclearn` exports, and what README, docs, notebooks and examples import."""
+    """What any module lists in `__all__`, and what README, docs, notebooks and examples import."""
     found = set()
     for path in (
         checkout / "README.md",
@@ -67,15 +70,22 @@ def public_imports(checkout: Path) -> list[str]:
         if path.suffix in (".md", ".py", ".ipynb") and not is_tool:
             for module, names in IMPORT.findall(path.read_text("utf-8")):
                 found |= {f"{module}:{name}" for name in re.findall(r"(?:^|[(,])\s*(\w+)", names)}
-    for path in (
-        *checkout.glob("tclearn.py"),
-        *checkout.glob("tclearn/*.py"),
-        *checkout.glob("src/tclearn/*.py"),
-    ):
-        module = "tclearn" if path.stem in ("tclearn", "__init__") else f"tclearn.{path.stem}"
-        for listed in re.findall(r"__all__ = (\[.*?\])", path.read_text("utf-8"), re.DOTALL):
-            found |= {f"{module}:{name}" for name in ast.literal_eval(listed)}
-    return sorted(found)
+    return sorted(found.union(list_exports(checkout)))
+
+
+def list_exports(checkout: Path) -> Iterator[str]:
+    """Yield the names in every `__all__` of a checkout, as ``module:name``."""
+    source = checkout / "src" if (checkout / "src").is_dir() else checkout
+    # `rglob` skips the symbolic links to the core packages, so those are searched at the root.
+    roots = [(source / "tclearn", "tclearn")]
+    if source != checkout:
+        roots += [(checkout / package, f"tclearn.{package}") for package in CORE_PACKAGES]
+    for root, package in roots:
+        for path in root.rglob("*.py"):
+            module = ".".join((package, *path.relative_to(root).with_suffix("").parts))
+            for listed in EXPORTS.findall(path.read_text("utf-8")):
+                for name in ast.literal_eval(listed):
+                    yield f"{module.removesuffix('.__init__')}:{name}"
 
 
 def record(commit: str, target: Path) -> list[str]:

@@ -18,7 +18,7 @@ nodes into classes. The search in `quorums.py` is the pattern of the others. In 
 """
 
 from .blocking import minimal_blocking_sets, minimum_blocking_set
-from .clusters import ClosedForm, common_form, flat
+from .clusters import ClosedForm, closed_form, common_form, flat
 from .deadline import Deadline, never
 from .engine import Engine, missing_solvers
 from .errors import SolverMissingError, UndecidedError
@@ -28,7 +28,7 @@ from .grouped import GroupAnalysis, analyse_groups, can_split, minimal_splitting
 from .intactness import disjoint_quorums_despite, intact, is_dispensable
 from .intersection import disjoint_quorums
 from .minimum import Minimum
-from .quorums import minimal_quorums, minimum_quorum
+from .quorums import all_quorums, minimal_quorums, minimum_quorum, top_tier
 from .splitting import minimal_splitting_sets, minimum_splitting_set
 from .symmetry import Choice, Orbit, SetFamily
 from .unconvinced import find_unconvinced
@@ -45,8 +45,10 @@ __all__ = [
     "SetFamily",
     "SolverMissingError",
     "UndecidedError",
+    "all_quorums",
     "analyse_groups",
     "can_split",
+    "closed_form",
     "common_form",
     "core",
     "disjoint_quorums",
@@ -66,4 +68,5 @@ __all__ = [
     "never",
     "restrict_fbas",
     "satisfiable",
+    "top_tier",
 ]
