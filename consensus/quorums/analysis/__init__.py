@@ -6,7 +6,8 @@ crashing (``minimal_blocking_sets``), and which split it if they are Byzantine
 (``minimal_splitting_sets``). Families are given as orbits of interchangeable nodes with exact
 counts. Every search checks a ``Deadline``; on expiry a ``SetFamily`` is marked incomplete, and a
 ``Minimum`` has proven bounds. All answers are exact; solvers (extra ``solvers``) only make them
-faster.
+faster. Byzantine nodes can announce false quorum sets, as in SCP, unless the ``Fbas`` is built with
+``has_fixed_sets``.
 
 Each question is about the network as given. ``satisfiable(fbas)`` restricts it to the nodes that
 some quorum contains, and ``core(fbas)`` to the components that contain a quorum. Only splitting

@@ -14,7 +14,7 @@ removing them and lowering the thresholds, which Mazières (2015, section 4) cal
 """
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from tclearn.crypto.keys.identity import NodeId
 
@@ -56,6 +56,8 @@ class TrustStructure:
     demands: tuple[tuple[Level, int], ...]
     """Each distinct satisfiable quorum set, with the mask of the nodes that declare it (its
     owners)."""
+    has_fixed_sets: bool = False
+    """Whether the protocol ignores the quorum sets that Byzantine nodes announce; see `sides`."""
 
 
 @dataclass(frozen=True, slots=True, init=False)
@@ -67,9 +69,12 @@ class Fbas:
     trust: TrustStructure
     """The quorum sets as masks. After `restrict_fbas`, it may have fewer members than `nodes`."""
 
-    def __init__(self, quorum_sets: Mapping[NodeId, QuorumSet | None]) -> None:
+    def __init__(
+        self, quorum_sets: Mapping[NodeId, QuorumSet | None], *, has_fixed_sets: bool = False
+    ) -> None:
+        """Compile quorum sets. With `has_fixed_sets`, no node can announce a false one."""
         nodes = tuple(quorum_sets)
-        _fill(self, nodes, _compile(nodes, quorum_sets))
+        _fill(self, nodes, replace(_compile(nodes, quorum_sets), has_fixed_sets=has_fixed_sets))
 
     def mask(self, names: Iterable[NodeId]) -> int:
         """The mask of these nodes.
@@ -185,7 +190,7 @@ def restrict(trust: TrustStructure, members: int) -> TrustStructure:
             reduced = _restrict(level, members)
             if reduced != NEVER:
                 claims[reduced] = claims.get(reduced, 0) | owners & members
-    return TrustStructure(trust.members & members, tuple(claims.items()))
+    return TrustStructure(trust.members & members, tuple(claims.items()), trust.has_fixed_sets)
 
 
 def _restrict(level: Level, members: int) -> Level:
@@ -206,7 +211,7 @@ def delete(trust: TrustStructure, helpers: int, gone: int) -> TrustStructure:
             reduced = _delete(level, helpers, members)
             if reduced != NEVER:
                 claims[reduced] = claims.get(reduced, 0) | owners & members
-    return TrustStructure(members, tuple(claims.items()))
+    return TrustStructure(members, tuple(claims.items()), trust.has_fixed_sets)
 
 
 def _delete(level: Level, helpers: int, members: int) -> Level:

@@ -5,7 +5,8 @@ interchangeable nodes (see `symmetry`).
 
 Nodes are counted by class. For each class, the unary numbers p and s count the nodes that support
 the first and the second quorum, and d counts the Byzantine ones that support both. Byzantine nodes
-need no slice of their own. A class of n nodes has room for both quorums if p + s - d is at most n.
+need no slice of their own, unless the quorum sets are fixed (see `sides`). A class of n nodes has
+room for both quorums if p + s - d is at most n.
 """
 
 from dataclasses import dataclass
@@ -199,7 +200,7 @@ def _require_quorum(
     side: tuple[Unary, ...],
     liars: tuple[Unary, ...],
 ) -> None:
-    """Require that one side has an honest member, and a slice of each honest member."""
+    """Require that one side has an honest member, and a slice of each member that needs one."""
     conditions_by_level: dict[Level, list[int]] = {}
     honest_members: Clause = []
     for part, supporters, byzantine_count in zip(parts, side, liars, strict=True):
@@ -209,8 +210,8 @@ def _require_quorum(
             conditions = _encode_level(clauses, level, parts, side, conditions_by_level)
 
         for index, supports in enumerate(supporters):
-            # This is empty if the class has no Byzantine nodes.
-            unless_byzantine = byzantine_count[index : index + 1]
+            # This is empty if the class has no Byzantine nodes, or if they need a slice too.
+            unless_byzantine = () if trust.has_fixed_sets else byzantine_count[index : index + 1]
             if conditions is None:
                 # Nothing satisfies this node, so it supports a quorum only by lying.
                 clauses.add([-supports, *unless_byzantine])

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from tclearn.crypto.keys.identity import NodeId
 
 from .deadline import Deadline, check, never
-from .fbas import Fbas, TrustStructure, closure, delete
-from .intersection import disjoint_masks
+from .fbas import Fbas, TrustStructure, closure
+from .sides import find_sides
 
 
 def intact(fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never) -> frozenset[NodeId]:
@@ -45,14 +45,13 @@ def is_dispensable(fbas: Fbas, nodes: Iterable[NodeId], deadline: Deadline = nev
 def disjoint_quorums_despite(
     fbas: Fbas, faulty: Iterable[NodeId], deadline: Deadline = never
 ) -> tuple[frozenset[NodeId], frozenset[NodeId]] | None:
-    """Two disjoint quorums after the faulty nodes are deleted; None if there are none.
+    """The honest nodes of two quorums that share only faulty ones; None if there are none.
 
     Raises:
         QuorumSetError: A faulty node is not in the network.
         UndecidedError: The deadline expired.
     """
-    deleted = fbas.mask(faulty)
-    pair = disjoint_masks(delete(fbas.trust, deleted, deleted), deadline)
+    pair = find_sides(fbas.trust, fbas.mask(faulty), deadline)
     return None if pair is None else (fbas.names(pair[0]), fbas.names(pair[1]))
 
 
@@ -72,8 +71,7 @@ def _safe_quorums(trust: TrustStructure, faulty: int, deadline: Deadline) -> Ite
         if not pool or pool in seen:
             continue
         seen.add(pool)
-        byzantine = trust.members & ~pool
-        pair = disjoint_masks(delete(trust, byzantine, byzantine), deadline)
+        pair = find_sides(trust, trust.members & ~pool, deadline)
         if pair is None:
             yield pool
         else:

@@ -1,10 +1,12 @@
 """Splitting sets: Byzantine nodes that together can fork the network (loss of safety).
 
 A set splits if deleting it in the sense of Mazières (it then satisfies every node that names it)
-leaves two disjoint quorums. Splitting is not monotone: a larger set may absorb one of the quorums.
-*Containing* a splitting set is monotone, and can be decided by leaving out at most two nodes. If a
-subset D splits the network into the quorums A and B, the other nodes of the set only help, provided
-that one node of A and one of B remain.
+leaves two disjoint quorums; `sides` has the stricter rule for protocols with fixed quorum sets.
+
+Splitting is not monotone: a larger set may absorb one of the quorums. *Containing* a splitting set
+is monotone, and can be decided by leaving out at most two nodes. If a subset D splits the network
+into the quorums A and B, the other nodes of the set only help, provided that one node of A and one
+of B remain.
 
 The minimal splitting sets are the minimal sets that contain a splitting set. They are searched
 class by class, as the quorums are.
@@ -18,10 +20,10 @@ from . import cp, sat
 from .deadline import Deadline, after, check, never
 from .engine import Engine, by_engine, is_installed, solver_wanted
 from .errors import UndecidedError
-from .fbas import Fbas, TrustStructure, bits, delete, lowest_bit, named_nodes, weight
-from .intersection import disjoint_masks
+from .fbas import Fbas, TrustStructure, bits, lowest_bit, named_nodes, weight
 from .minimum import Minimum, find_minimum
 from .quorums import Classes
+from .sides import find_sides
 from .splitting_by_solver import minimum_splitting_by_cp, minimum_splitting_by_sat, splitting_by_sat
 from .symmetry import SetFamily, class_thresholds, collect_family, find_symmetry_classes, prefix
 
@@ -90,12 +92,12 @@ def minimum_splitting_set(
 
 
 def splits(trust: TrustStructure, byzantine: int, deadline: Deadline = never) -> bool:
-    """Whether exactly these nodes, deleted, leave two disjoint quorums.
+    """Whether two quorums can disagree if exactly these nodes are Byzantine.
 
     Raises:
         UndecidedError: The deadline expired.
     """
-    return disjoint_masks(delete(trust, byzantine, byzantine), deadline) is not None
+    return find_sides(trust, byzantine, deadline) is not None
 
 
 def contains_splitting(trust: TrustStructure, byzantine: int, deadline: Deadline = never) -> bool:
@@ -221,8 +223,11 @@ def _useful_takes(part: int, thresholds: frozenset[int] | None) -> tuple[int, ..
 
     Suppose that the two quorums need s and t of the class's n nodes, both among its `thresholds`.
     If the second has no honest node of the class, t nodes must be Byzantine. If both have honest
-    ones, they must share s + t - n Byzantine nodes. `thresholds` is None if the class shares a
-    level with other entries; then every count may matter.
+    ones, they must share s + t - n Byzantine nodes.
+
+    `thresholds` is None if some quorum set or inner set counts this class together with other nodes
+    or inner sets, as in "5 of these 3 and those 4". Its threshold then does not say how many nodes
+    of this class are needed, so every count is tried.
     """
     size = part.bit_count()
     if thresholds is None:

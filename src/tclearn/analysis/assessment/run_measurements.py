@@ -9,9 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.analysis import (
-    Fbas,
     Minimum,
     minimum_blocking_set,
     minimum_splitting_set,
@@ -35,6 +33,7 @@ from tclearn.simulation.runs.summary_parts.public_rows import PublicRows
 
 from ..ending.run_ending import RunEnding, read_ending
 from ..leakage.readers import Readers, find_readers
+from ..quorums.inputs import scenario_trust
 
 STEPS_MAX = 200_000
 """The limit on each quorum analysis, in steps and not in time so that results are deterministic."""
@@ -172,7 +171,7 @@ def is_post_quantum(algorithm: str) -> bool:
 
 def find_smallest_failures(scenario: Scenario) -> tuple[Minimum, Minimum]:
     """Return the smallest sets of founders that can halt the ledger, and that can fork it."""
-    fbas = Fbas(declared_quorum_sets(scenario.protocol, scenario.founders))
+    fbas = scenario_trust(scenario).fbas()
     blocking = minimum_blocking_set(fbas, after(STEPS_MAX), Engine.PYTHON)
     splitting = minimum_splitting_set(fbas, after(STEPS_MAX), Engine.PYTHON)
     return blocking, splitting

@@ -55,6 +55,8 @@ class TrustGraph:
     """All hospitals of a scenario, in the order that numbers them."""
     crashing: tuple[NodeId, ...] = ()
     """The nodes that a scenario lets crash or fall silent. They count as working."""
+    has_fixed_sets: bool = False
+    """Whether the protocol ignores the quorum sets that Byzantine nodes announce, as PBFT does."""
 
     @property
     def tags(self) -> tuple[str, ...]:
@@ -82,7 +84,8 @@ class TrustGraph:
                 f"{self.source}: expected nodes with a quorum set under 'quorumSet' or 'qset', "
                 "found none; rename their key, or export the file with its quorum sets"
             )
-        whole = Fbas({member.node: self.quorum_sets[member.node] for member in self.members})
+        sets = {member.node: self.quorum_sets[member.node] for member in self.members}
+        whole = Fbas(sets, has_fixed_sets=self.has_fixed_sets)
         return restrict_fbas(whole, whole.trust.members & ~whole.mask(without))
 
     def names(self) -> dict[NodeId, str]:

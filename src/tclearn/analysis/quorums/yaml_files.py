@@ -6,11 +6,14 @@ Slices are listed as in Mazières, The Stellar Consensus Protocol (2015), sectio
 from collections.abc import Mapping
 from typing import Any, Final
 
+from pydantic import ValidationError
+
 from tclearn.config.errors import sanitise_input
 from tclearn.config.names.hints import explain, suggest_known
 from tclearn.config.parsing.document import Document, at
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.quorum_sets import DEFAULT
+from tclearn.config.schema.sections import ProtocolSection
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import abbreviate_names
@@ -76,7 +79,20 @@ def read_yaml_trust(document: Document) -> TrustGraph:
         declared = dict.fromkeys(named, default) | declared
     if not 1 <= len(declared) <= NODES_MAX:
         raise TrustError(f"{source}: expected 1 to {NODES_MAX} nodes, found {len(declared)}")
-    return TrustGraph(source, tuple(TrustNode(node, node, {}) for node in declared), declared)
+    members = tuple(TrustNode(node, node, {}) for node in declared)
+    return TrustGraph(source, members, declared, has_fixed_sets=_has_fixed_sets(document))
+
+
+def _has_fixed_sets(document: Document) -> bool:
+    """Whether the file names a protocol in which no node can announce a false quorum set."""
+    name = document.tree.get("protocol", {}).get("name")
+    if name is None:
+        return False
+    try:
+        return not ProtocolSection.model_validate({"name": name}).announces_quorum_sets
+    except ValidationError:
+        place, found = document.where(("protocol", "name")), sanitise_input(str(name))
+        raise TrustError(f"{place}: expected a protocol, such as scp, found '{found}'") from None
 
 
 def _find_path(tree: Mapping[str, Any], source: str) -> tuple[str, ...]:

@@ -133,6 +133,11 @@ class ProtocolSection(SectionWithTimeouts):
     """The time without a decision after which a hospital probes its peers. If no quorum answers
     within the same time, it becomes read-only. By default it keeps waiting."""
 
+    @property
+    def announces_quorum_sets(self) -> bool:
+        """Whether votes carry quorum sets, so that a Byzantine hospital can claim a false one."""
+        return self.name == "scp"
+
     @model_validator(mode="before")
     @classmethod
     def _imply_rule(cls, value: Any) -> Any:

@@ -21,9 +21,6 @@ from tclearn.crypto.keys.identity import NodeId
 from .fault_model import down_hospitals
 from .splitting import Splitting, convinced_members, find_splitting_by, minimum_splitting
 
-_PROTOCOL_ANNOUNCING_SLICES = "scp"
-"""The name of the protocol in which statements announce their sender's quorum set."""
-
 
 @dataclass(frozen=True, slots=True)
 class SplitPlan:
@@ -177,7 +174,7 @@ def expand_split(split: Split, scenario: Scenario) -> tuple[Fault, ...]:
         SimulationError: The splitting set cannot be computed.
     """
     sets, down = usable_quorum_sets(scenario), find_unusable(scenario)
-    deletion = str(scenario.protocol.name) == _PROTOCOL_ANNOUNCING_SLICES
+    deletion = scenario.protocol.announces_quorum_sets
     if split.hospitals is None:
         plan = plan_split(sets, split.faulty, deletion=deletion)
         if down and plan.needed is None:

@@ -72,7 +72,7 @@ def control_quorums(
 def can_fork(liars: Set[NodeId], scenario: Scenario) -> bool | None:
     """Whether liars could fork the others in a divided network; None if it is too hard to tell."""
     sets = usable_quorum_sets(scenario)
-    deletion = scenario.protocol.name == "scp"
+    deletion = scenario.protocol.announces_quorum_sets
     try:
         return plan_split_by(sets.keys() & liars, sets, deletion=deletion).possible
     except SimulationError:

@@ -164,7 +164,8 @@ def quorums_of(scenario: Scenario, down: Set[str] = frozenset()) -> Quorums:
         if name not in down
     )
     graph = find_relay_graph(scenario)
-    return _shared(trust, protocol.name == "scp", () if graph is None else tuple(graph.edges))
+    links = () if graph is None else tuple(graph.edges)
+    return _shared(trust, protocol.announces_quorum_sets, links)
 
 
 @lru_cache(maxsize=16)
