@@ -12,6 +12,7 @@ from .semantics import CURRENT_SEMANTICS, Semantics
 _RELEASE_0_13: Final = replace(
     CURRENT_SEMANTICS,
     number=12,
+    empties_low_codes=False,
 )
 _RELEASE_0_12: Final = replace(
     _RELEASE_0_13,

@@ -118,7 +118,7 @@ def _read_coding(table: Table, name: str, spec: TableSpec) -> _Coding:
         # Only for old runs, which kept an outlying code as a number, but ignored its label.
         # New runs judge the codes of all files together, in `_empty_outlying`.
         if not spec.semantics.empties_outlying_codes and _has_range(certain):
-            absent |= find_outlying_codes(declared, certain)
+            absent |= find_outlying_codes(declared, certain, with_low=False)
     else:
         absent = unknown = find_unknown_codes(used, uses_codebooks=False)
     return _Coding(
@@ -138,11 +138,11 @@ def _empty_outlying(codings: list[_Coding], name: str, spec: TableSpec) -> list[
     values = {value for coding in codings for value in coding.certain}
     if _lacks_second_class(values, name, spec):
         return codings  # the code may be that class
-    gaps, emptied = spec.gaps(name), []
+    gaps, with_low = spec.gaps(name), spec.semantics.empties_low_codes
+    emptied = []
     for coding in codings:
-        outlying = {
-            code for code in find_outlying_codes(coding.declared, values) if code not in gaps
-        }
+        codes = find_outlying_codes(coding.declared, values, with_low=with_low)
+        outlying = {code for code in codes if code not in gaps}
         meanings = {code: label for code, label in coding.meanings.items() if code not in outlying}
         missing = {code for code in outlying if not _is_declared_value(code, name, spec)}
         emptied.append(replace(coding, meanings=meanings, unknown=coding.unknown | missing))
@@ -160,9 +160,7 @@ def _lacks_second_class(values: set[str], name: str, spec: TableSpec) -> bool:
 
 def _is_declared_value(code: str, name: str, spec: TableSpec) -> bool:
     """Whether the scenario gives a code a meaning, by naming it or by declaring categories."""
-    named = spec.named_values(name)
-    if name in spec.outcomes:
-        named |= {*spec.negative, *spec.censored, *spec.absent}
+    named = spec.named_values(name, with_negatives=True)
     return name in spec.categories or code in MissingValues(named)
 
 

@@ -110,13 +110,21 @@ class TableSpec:
             codes_as_numbers=self.codes_as_numbers,
             is_strict=self.semantics.reads_columns_strictly,
             follows_declarations=self.semantics.keeps_missing_ranges,
+            empties_low_codes=self.semantics.empties_low_codes,
         )
 
-    def named_values(self, name: str) -> set[str]:
-        """Return the values of a column to which the scenario gives a meaning."""
+    def named_values(self, name: str, *, with_negatives: bool = False) -> set[str]:
+        """Return the values of a column to which the scenario gives a meaning.
+
+        Args:
+            with_negatives: Whether to add those for a negative outcome. They must not decide how a
+                column is spelt, since a list such as `[Uncertain, -1]` may hold unused spellings.
+        """
         values = {*self.test.get(name, ()), *self.public.get(name, ())}
         if name in self.outcomes:
             values |= {*self.positive, self.positive_class or "", *self.event, *self.present}
+            if with_negatives:
+                values |= {*self.negative, *self.censored, *self.absent}
         return values - {""}
 
     def named(self) -> tuple[tuple[str, str], ...]:

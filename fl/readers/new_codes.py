@@ -80,7 +80,8 @@ class CodeReader:
         unknown = find_empty_codes(labels, self._rule)
         outlying: set[str] = set()
         if typical is not None:
-            outlying = find_outlying_codes(labels, {*present, str(typical)} - unknown)
+            known = {*present, str(typical)} - unknown
+            outlying = find_outlying_codes(labels, known, with_low=self._rule.empties_low_codes)
         if any(text not in labels for text in present):
             # Another code for "Not tested" says nothing about the other numbers.
             ignored_codes = unknown | find_doubtful_codes(labels)

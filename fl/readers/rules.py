@@ -57,6 +57,8 @@ class ColumnRule:
     """The numbers that the training files declare as missing."""
     disputed_ranges: tuple[MissingRange, ...] = ()
     """The ranges that one file declares as missing, and in which another has measurements."""
+    empties_low_codes: bool = False
+    """Whether a positive code such as 9 = "Not tested" is missing if it lies below the values."""
 
     def restricted_to(self, categories: Iterable[str]) -> "ColumnRule":
         """Return the rule without the names of any other categories."""

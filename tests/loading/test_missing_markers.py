@@ -44,13 +44,15 @@ def inputs(model, *cells):
 
 LABELLED_CODES = [
     # code, label, the other cells, and the values of `data.semantics` under which it is missing
-    (999, "Unknown", [20, 30], {9, 10, 11, 12}),
-    (0, "Not done", [20, 30], {9, 10, 11, 12}),
-    (999, "Not tested", [20, 30], {10, 12}),
-    (999, "Missing data", [20, 30], {10, 12}),
-    (-1, "Declined to answer", [20, 30], {10, 12}),
-    (9, "not tested", [0, 1], {10, 12}),
-    (999, "Not tested", [20], {10, 12}),
+    (999, "Unknown", [20, 30], {9, 10, 11, 12, 13}),
+    (0, "Not done", [20, 30], {9, 10, 11, 12, 13}),
+    (999, "Not tested", [20, 30], {10, 12, 13}),
+    (999, "Missing data", [20, 30], {10, 12, 13}),
+    (-1, "Declined to answer", [20, 30], {10, 12, 13}),
+    (9, "not tested", [0, 1], {10, 12, 13}),
+    (999, "Not tested", [20], {10, 12, 13}),
+    (9, "Not tested", [125, 151], {10, 13}),
+    (1, "Not performed", [2, 3], {10}),
     (0, "Not performed", [20, 30], {10}),
     (0, "Not performed", [-30, -20], {10}),
     (25, "Not tested", [20, 30], {10}),
@@ -62,7 +64,7 @@ LABELLED_CODES = [
 @pytest.mark.parametrize(("code", "label", "others", "missing_under"), LABELLED_CODES)
 def test_each_release_reads_a_labelled_code_by_its_own_rule(code, label, others, missing_under):
     path = labelled({code: label}, [code, *others])
-    for number in (9, 10, 11, 12):
+    for number in (9, 10, 11, 12, 13):
         dataset = read(path, spec=replace(SPEC, semantics=SEMANTICS[number]))
         expected = np.nan if number in missing_under else code
         np.testing.assert_equal(dataset.measurements[:2, 0], [expected, others[0]])
@@ -199,6 +201,25 @@ def test_a_new_file_has_a_missing_value_at_an_outlying_code(cells):
     model = model_of(read(save_table(patients(x=[0, 20, 30]), "a.csv")))
     with pytest.warns(UserWarning, match="read as missing"):
         assert model.tensor(labelled({999: "Not tested"}, cells))[0, 0].isnan()
+
+
+def test_a_low_code_in_a_new_file_is_read_by_the_rule_of_the_models_release():
+    path = save_table(patients(x=[125, 140, 151]), "a.csv")
+    old, new = (model_of(read(path, spec=replace(SPEC, semantics=SEMANTICS[n]))) for n in (12, 13))
+    new_file = labelled({9: "Not tested"}, [9, 130])
+    with pytest.warns(UserWarning, match="Not tested"):
+        assert old.tensor(new_file)[0, 0] == 9
+    with pytest.warns(UserWarning, match="Not tested"):
+        assert new.tensor(new_file)[0, 0].isnan()
+
+
+def test_an_unused_number_among_the_absent_values_leaves_a_target_its_labels():
+    labelled({1: "Yes", 2: "No", 3: "Uncertain"}, [1, 2, 3])
+    data = (
+        "source: a.sav, targets: [x], findings: {present: ['Yes'], absent: ['No', Uncertain, -1]}"
+    )
+    dataset = read_data(parse(f"scenario: x\ntask: multi-label\ndata: {{{data}}}", "x.yaml").data)
+    assert dataset.targets[:3, 0].tolist() == [1, 0, 0]
 
 
 def test_a_single_new_patient_keeps_a_code_that_is_typical_of_training():

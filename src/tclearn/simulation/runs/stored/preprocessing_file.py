@@ -127,6 +127,7 @@ def _encode_rule(rule: ColumnRule) -> dict[str, Any]:
         "separators": rule.separators,
         **({} if rule.codebook is None else {"codebook": asdict(rule.codebook)}),
         **(ranges if rule.follows_declarations else {}),
+        **({"empties_low_codes": True} if rule.empties_low_codes else {}),
     }
 
 
@@ -144,6 +145,7 @@ def _decode_rule(stored: Mapping[str, Any]) -> ColumnRule:
         follows_declarations="missing_ranges" in stored,
         missing_ranges=tuple(MissingRange(*ends) for ends in stored.get("missing_ranges", ())),
         disputed_ranges=tuple(MissingRange(*ends) for ends in stored.get("disputed_ranges", ())),
+        empties_low_codes="empties_low_codes" in stored,
     )
 
 
