@@ -3,7 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from itertools import accumulate, zip_longest
+from itertools import accumulate, dropwhile, zip_longest
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -60,7 +60,7 @@ def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:
     """Find the header among the first rows; two rows are joined where one does not name all.
 
     Raises:
-        DataError: There is no header, there are too many columns, or a name appears twice.
+        DataError: There is no header, it has too many rows or columns, or a name appears twice.
     """
     rows = list(_number_repeated_labels(rows))
     first = last = find_header_row(rows, label)
@@ -72,6 +72,8 @@ def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:
                 names, first, last = joined, upper, upper + 1
                 remarks.append(f"lines {rows[first].line} and {rows[last].line} form the header")
                 break
+        else:
+            _check_height(path, rows, first)
     if first:
         remarks.append(f"the lines above the header in line {rows[first].line} are skipped")
     _check_names(f"{path}, line {rows[last].line}", names, label)
@@ -97,7 +99,7 @@ def _names_all(names: Sequence[str], below: Sequence[Row]) -> bool:
 
 def _join_rows(rows: Sequence[Row]) -> tuple[str, ...]:
     """Return the names that the first two rows give together; none if they are not a header."""
-    has_numbers = [any(map(looks_like_number, _filled(row))) for row in rows[:3]]
+    has_numbers = [_has_number(row) for row in rows[:3]]
     if has_numbers != [False, False, True] or len(_filled(rows[0])) < 2:
         return ()
     pairs = list(
@@ -113,6 +115,28 @@ def _join_rows(rows: Sequence[Row]) -> tuple[str, ...]:
         for (upper, lower), group in zip(pairs, groups, strict=True)
     )
     return names if _names_all(names, rows[2:]) else ()
+
+
+def _check_height(path: Path, rows: Sequence[Row], index: int) -> None:
+    """Refuse a header of three or more rows, if its row at `index` does not name each column."""
+    end = next((at for at, row in enumerate(rows) if at >= index and _has_number(row)), None)
+    if end is None:
+        return
+    start = index
+    while start and len(_filled(rows[start - 1])) > 1 and not _has_number(rows[start - 1]):
+        start -= 1
+
+    pairs = zip_longest(map(clean_column_name, rows[index].cells), rows[end].cells, fillvalue="")
+    # Leading columns may label the rows, and need no name.
+    columns = list(dropwhile(lambda pair: not pair[0], pairs))
+    names = [name for name, _ in columns if name]
+    lacks_name = any(not name and looks_like_number(cell) for name, cell in columns)
+    if end - start > 2 and (lacks_name or len(set(names)) < len(names)):
+        raise DataError(
+            f"{path}, lines {rows[start].line} to {rows[end - 1].line}: the header seems to have "
+            f"{end - start} rows, and only two can be joined; give each column its own name in a "
+            "single row"
+        )
 
 
 def _check_names(where: str, names: Sequence[str], label: str) -> None:
@@ -134,6 +158,10 @@ def _check_names(where: str, names: Sequence[str], label: str) -> None:
 def clean_column_name(cell: str) -> str:
     """Return a header cell as a column name, on one line."""
     return normalise_text(" ".join(filter(None, map(str.strip, unescape_cell(cell).splitlines()))))
+
+
+def _has_number(row: Row) -> bool:
+    return any(map(looks_like_number, _filled(row)))
 
 
 def _filled(row: Row) -> list[str]:

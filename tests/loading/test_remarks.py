@@ -145,3 +145,62 @@ def test_columns_are_joined_by_the_site_that_differs(tmp_path):
         "each of a7, a8, a9: has an unusual size at a: another unit?",
         "each of b7, b8, b9: has an unusual size at b: another unit?",
     )
+
+
+@pytest.mark.parametrize("share", [0.004, 0.03, 0.2])
+@pytest.mark.parametrize("factor", [100, -100, 1000])
+def test_impossible_values_are_flagged_and_kept_even_if_many(tmp_path, share, factor):
+    rng = np.random.default_rng(4)
+    fractions = rng.uniform(0.4, 0.75, len(SITES)).round(3)
+    values = np.where(rng.random(len(SITES)) < share, factor * fractions, fractions)
+    frame = pd.DataFrame({"x": values, "outcome": np.resize([0, 1], len(SITES))})
+    checked = check(tmp_path, frame)
+    assert ["far outside" in remark for remark in collect_remarks(checked)] == [True]
+    np.testing.assert_allclose(checked.dataset.measurements[:, 0], values)
+
+
+def test_long_tails_and_doses_of_a_few_patients_are_no_errors(tmp_path):
+    doses = np.where(NORMAL > 1.4, 50 + 10 * NORMAL, 1)
+    assert not remarks_on(tmp_path, crp=np.exp(1.5 * NORMAL), dose=doses)
+
+
+def test_remarks_on_many_columns_do_not_bury_a_leak(tmp_path):
+    rng = np.random.default_rng(5)
+    for site in range(2):
+        counts = pd.DataFrame(rng.poisson(np.linspace(0.5, 2, 40), (150, 40))).add_prefix("species")
+        own = pd.DataFrame(rng.random((150, 15))).add_prefix(f"strain_{site}_")
+        outcome = np.resize([0, 1], 150)
+        frame = counts.join(own).assign(stage=np.where(outcome, "ii", "none"), outcome=outcome)
+        frame.to_csv(tmp_path / f"{site}.csv", index=False)
+    remarks = collect_remarks(inspect_data_file([str(tmp_path / f"{n}.csv") for n in range(2)]))
+    assert len(remarks) <= 8
+    assert any(remark.startswith("stage:") for remark in remarks)
+
+
+def test_a_setting_of_the_scanner_is_no_patient_id(tmp_path):
+    rng = np.random.default_rng(6)
+    protocols = 2 * np.unique(SITES, return_inverse=True)[1] + (rng.random(len(SITES)) < 0.2)
+    sizes = {f"size_{axis}": 100 + 3 * rng.permutation(24)[protocols] for axis in "xyz"}
+    assert not [text for text in remarks_on(tmp_path, **sizes) if "data.patient" in text]
+
+
+def test_the_time_of_follow_up_gets_its_own_status_and_not_that_at_discharge(tmp_path):
+    days = np.random.default_rng(7).integers(1, 2000, len(SITES))
+    events = {"DSTAT": (days < 100) * 1, "FSTAT": (days < 900) * 1}
+    checked = check(tmp_path, pd.DataFrame({"BMI": 25 + NORMAL, **events, "LENFOL": days}))
+    assert names_with("outcome", checked) == ["FSTAT", "LENFOL"]
+
+
+@pytest.mark.parametrize("settings", [[], ["data.label=outcome"]])
+@pytest.mark.parametrize(
+    "header",
+    [
+        "outcome,Before,,After,\n,Blood,Urine,Blood,Urine\n,mean,mean,mean,mean",
+        ",Before,,After,\n,Blood,Urine,Blood,Urine\noutcome,mean,mean,mean,mean",
+        "outcome,A,A,B,B\noutcome,C,D,C,D\noutcome,mean,mean,mean,mean",
+    ],
+)
+def test_a_header_of_three_rows_is_named_as_the_cause(tmp_path, header, settings):
+    (tmp_path / "t.csv").write_text(header + "\n0,1,2,3,4\n1,5,6,7,8" * 50)
+    with pytest.raises(DataError, match=r"lines 1 to 3: .* 3 rows"):
+        inspect_data_file(str(tmp_path / "t.csv"), settings)

@@ -40,7 +40,7 @@ from ..columns import (
     read_numbers,
     strip_file_name,
 )
-from ..dataset import Dataset
+from ..dataset import Dataset, Measurements
 from ..folds import read_test_fold
 from ..markers import check_markers
 from ..partition import SAMPLES_MIN
@@ -76,7 +76,11 @@ from .target_inference import (
 )
 
 CATEGORIES_MAX: Final = 50
-"""The most categories of a proposed categorical column; one with more probably holds free text."""
+"""The most categories of a proposed column, unless they repeat often; more suggest free text."""
+_FREQUENT_ROWS_MIN: Final = 10
+"""The fewest rows of a frequent category."""
+_FLAGS_MAX: Final = 50_000_000
+"""The most rows times frequent categories of a column with many, since each becomes a feature."""
 VALUES_MIN: Final = 30
 """The fewest values of a proposed feature; with fewer, G may have none to impute from."""
 
@@ -87,6 +91,9 @@ _NO_LABEL: Final = (
 _SITE_TRAIT_REASON: Final = (
     "it describes the site, and would distort the predictions of an averaged model"
 )
+_EXPLAINED_MAX: Final = 10
+"""The most columns that one check leaves out with a remark each; more would bury other remarks."""
+_EXAMPLES_MAX: Final = 3
 _PADDED_CODE: Final = re.compile(r"0\d+(\.\d+)?")
 
 
@@ -196,7 +203,11 @@ def infer_columns(
 
 def _leave_out(spec: TableSpec, reasons: Mapping[str, str], remarks: list[str]) -> TableSpec:
     """Drop some columns, each with its reason."""
-    remarks += (f"{name!r} is left out: {reason}" for name, reason in reasons.items())
+    names = list(reasons)
+    explained = names if len(names) <= _EXPLAINED_MAX else names[:_EXAMPLES_MAX]
+    remarks += (f"{name!r} is left out: {reasons[name]}" for name in explained)
+    if others := names[len(explained) :]:
+        remarks.append(f"{len(others)} more are left out for such reasons: {format_names(others)}")
     return replace(
         spec,
         drop=(*spec.drop, *reasons),
@@ -475,15 +486,24 @@ def _infer_feature(
             reason = strip_file_name(table, error)
             continue
         present = int((~np.isnan(values)).sum())
-        if len(names) > min(CATEGORIES_MAX, len(table) / 2):
+        if len(names) > min(CATEGORIES_MAX, len(table) / 2) and not _are_frequent(values):
             kind = "codes, judging by their leading zeros" if _are_codes(names) else "texts"
-            reason = f"{len(names)} different {kind}"
+            reason = (
+                f"{len(names)} different {kind}; to keep it, list it in data.columns.categories"
+            )
         elif present < min(VALUES_MIN, len(table) / 2):
             reason = f"{present} of {len(table)} rows have a value"
         else:
             return tried, ""
         break
     return replace(spec, drop=(*spec.drop, name)), reason
+
+
+def _are_frequent(codes: Measurements) -> bool:
+    """Whether most values belong to frequent categories, whose features fit in memory."""
+    counts = np.bincount(codes[~np.isnan(codes)].astype(np.int64))
+    frequent = counts[counts >= _FREQUENT_ROWS_MIN]
+    return bool(2 * frequent.sum() > counts.sum()) and len(frequent) * len(codes) <= _FLAGS_MAX
 
 
 def _are_codes(texts: Sequence[str]) -> bool:

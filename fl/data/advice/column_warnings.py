@@ -33,7 +33,13 @@ _EXAMPLES_MAX: Final = 3
 _OUTLIER_GAP_RANGES: Final = 50
 """The gap that marks an outlier, in multiples of the other values' range. Skewed laboratory values
 often leave smaller gaps."""
+_GROUP_GAP_RANGES: Final = 10
+"""The gap that suffices if a whole group of values lies beyond it, which a long tail does not
+explain."""
+_GROUP_ROWS_MIN: Final = 5
 _OUTLIER_SHARE_MAX: Final = 0.01
+"""The share of the rows that may lie far from a column of very few values. More of them are no
+error, but doses or costs that are zero for most patients."""
 _ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
 _ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a-z]|$)")
 SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 8888, 9999, 99999})
@@ -62,7 +68,9 @@ def warn_of_numbers(
         if is_whole and 2 < len(values) - len(placeholders) <= CODES_MAX and values[-1] < 100:
             numbers = ", ".join(f"{value:g}" for value in values)
             advice = "only: if they are codes, list it under data.columns.categories"
-            yield Remark(f"contains the numbers {numbers} {advice}")
+            yield Remark(
+                f"contains the numbers {numbers} {advice}", f"contains a few small numbers {advice}"
+            )
         yield from _warn_of_values(name, column, placeholders, by_site)
 
 
@@ -125,27 +133,42 @@ def _warn_of_values(
             f"is {value:g} in {count} rows, {doubt}, set {setting}{advice}",
             f"is {value:g} in some rows, {doubt}, list it under data.missing.where{advice}",
         )
-    yield from _warn_of_outliers(column[~np.isnan(column) & ~np.isin(column, list(placeholders))])
-    yield from _compare_numbers(column, placeholders, by_site)
+    on_sites = list(_compare_numbers(column, placeholders, by_site))
+    present = column[~np.isnan(column) & ~np.isin(column, list(placeholders))]
+    yield from _warn_of_outliers(present, only_rare=bool(on_sites))  # a site's unit explains many
+    yield from on_sites
 
 
-def _warn_of_outliers(present: Measurements) -> Iterator[Remark]:
-    """Warn of a few values that lie many times the range of the others away from them."""
-    values = np.unique(present)
-    if len(values) <= CODES_MAX:
-        return
-    at = int(np.diff(values).argmax())
-    below, above = present[present <= values[at]], present[present > values[at]]
-    few, others = sorted((below, above), key=len)
-    is_rare = len(few) <= max(1, _OUTLIER_SHARE_MAX * len(present))
-    if is_rare and values[at + 1] - values[at] > _OUTLIER_GAP_RANGES * np.ptp(others):
-        extreme = values[-1] if few is above else values[0]
+def _warn_of_outliers(present: Measurements, *, only_rare: bool) -> Iterator[Remark]:
+    """Warn of values that lie many times the range of most others away from them."""
+    for sign in (1, -1):
+        if (limit := _find_usual_limit(sign * present, only_rare=only_rare)) is None:
+            continue
+        others, extreme = present[sign * present <= limit], present[(sign * present).argmax()]
         advice = "correct it, or list it under data.missing.where"
         yield Remark(
             f"reaches {extreme:.12g}, far outside the usual {others.min():g} to {others.max():g}: "
             f"if that is an error, {advice}",
             f"has a value far outside its usual range: if that is an error, {advice}",
         )
+
+
+def _find_usual_limit(present: Measurements, *, only_rare: bool) -> float | None:
+    """Return the largest usual value, if a wide gap separates a minority of higher ones from it."""
+    values, counts = np.unique(present, return_counts=True)
+    if len(values) <= CODES_MAX:
+        return None
+    beyond = len(present) - counts.cumsum()[:-1]  # the rows above each gap
+    gaps = np.diff(values)
+    is_rare = (beyond <= max(1, _OUTLIER_SHARE_MAX * len(present))) & (gaps == gaps.max())
+    follows_many_values = np.arange(len(beyond)) >= CODES_MAX
+    is_minority = follows_many_values & (2 * beyond < len(present)) & (not only_rare)
+    ranges = np.where(
+        is_minority & (beyond >= _GROUP_ROWS_MIN), _GROUP_GAP_RANGES, _OUTLIER_GAP_RANGES
+    )
+    is_wide = gaps > ranges * (values[:-1] - values[0])
+    limits = values[:-1][is_wide & (is_rare | is_minority)]
+    return float(limits[0]) if len(limits) else None
 
 
 def _compare_numbers(

@@ -103,6 +103,12 @@ def names_follow_up(name: str) -> bool:
     return is_time and _is_about_survival(words) and not names_event(name)
 
 
+def mentions_follow_up(name: str) -> bool:
+    """Whether a name has a word for the follow-up itself: `lenfol`, `fustat`, but not `time`."""
+    words, _ = _split(name)
+    return not words.isdisjoint(_FOLLOW_UP)
+
+
 def names_time(name: str) -> bool:
     """Whether a name has a word for time or for its unit: `followup_days`, but not `followup`."""
     words, _ = _split(name)

@@ -22,6 +22,9 @@ ROWS_MAX: Final = 100_000
 _PATIENTS_MIN: Final = 20
 _GROUP_ROWS_MAX: Final = 100
 """The largest mean number of rows per patient; larger groups are wards or diagnoses."""
+_SITE_SHARE_MAX: Final = 1 / 3
+"""The largest share of a site's rows that a typical row's patient has. A value that fills more of a
+site is one of its habits, such as a setting of its scanner."""
 _REPEATS_MIN: Final = 0.05
 """The smallest share of rows that must repeat an id."""
 TRAITS_MIN: Final = 2
@@ -48,8 +51,12 @@ def _find_traits(name: str, columns: Mapping[str, Measurements], sites: Labels) 
     rows = np.flatnonzero(~np.isnan(ids))
     if (ids[rows] % 1).any() or len(np.unique(ids[rows])) < _PATIENTS_MIN:
         return []
-    _, is_repeat = _sort_into_groups(ids, sites)
+    rows, is_repeat = _sort_into_groups(ids, sites)
     if not _REPEATS_MIN <= is_repeat.mean() <= 1 - 1 / _GROUP_ROWS_MAX:
+        return []
+    groups = np.concatenate(([0], np.cumsum(~is_repeat)))
+    site_shares = np.bincount(groups)[groups] / np.bincount(sites[rows])[sites[rows]]
+    if np.median(site_shares) > _SITE_SHARE_MAX:
         return []
     return find_constant_columns(ids, columns, sites)
 

@@ -32,6 +32,7 @@ from .endpoint_names import (
     describes_event,
     endpoints_of,
     meaning_of_one,
+    mentions_follow_up,
     names_date,
     names_event,
     names_follow_up,
@@ -321,7 +322,9 @@ def _rank_pairs(table: Table, names: list[str], spec: TableSpec) -> list[tuple[s
         is_death = of_event == {DEATH}
         fits = of_time == of_event or (is_death and names_survival(time))
         shared_words = len(split_words(time) & split_words(event))
-        ranks[time, event] = (fits, is_death, of_time == of_event, shared_words)
+        # The status at the end of the follow-up beats an earlier one, such as that at discharge.
+        is_same_period = mentions_follow_up(time) and mentions_follow_up(event)
+        ranks[time, event] = (fits, is_same_period, is_death, of_time == of_event, shared_words)
     return sorted(ranks, key=ranks.__getitem__, reverse=True)
 
 
