@@ -67,6 +67,10 @@ class Cohort:
     """The fitted preprocessing, without any patient's row."""
     marker_remarks: tuple[str, ...] = ()
     """The data set's remarks on missing values."""
+    shares_sums: bool = False
+    """Whether the preprocessing was fitted on counts and sums that the hospitals share."""
+    class_counts: tuple[int, ...] = ()
+    """The size of each class among the rows on which the preprocessing was fitted."""
 
     def describe_inputs(self) -> ModelInputs | None:
         """Return the preprocessing for new patients; None for large images scaled per pixel."""
@@ -105,10 +109,17 @@ def fit_on_division(
         DataError: A column has no value where the preparation looks.
     """
     trains = [hospital.train for hospital in division.hospitals]
-    fit_rows = [division.global_rows] if preparation.fit == "global" else trains
     # G is small, so by its patients alone many ordinary categories would seem rare.
     counted_rows = [division.global_rows, *trains] if preparation.counts_training_sets else []
+    fit_rows = _select_fit_rows(division, preparation)
     return fit_preprocessing(dataset, fit_rows, preparation, counted_rows)
+
+
+def _select_fit_rows(division: Division, preparation: Preparation) -> list[Rows]:
+    """Return the rows of G, or those of each hospital's training set."""
+    if preparation.fit == "global":
+        return [division.global_rows]
+    return [hospital.train for hospital in division.hospitals]
 
 
 def build_cohort(
@@ -130,6 +141,7 @@ def build_cohort(
 
     reserved = () if dataset.reserved is None else dataset.reserved
     global_set = take(division.global_rows)
+    fit_labels = dataset.labels[np.concatenate(_select_fit_rows(division, preparation))]
     return Cohort(
         dataset.name,
         dataset.class_names,
@@ -149,4 +161,6 @@ def build_cohort(
         pooled_columns=fitted.pooled,
         marker_remarks=dataset.marker_remarks,
         preprocessing=fitted.without_rows(),
+        shares_sums=preparation.fit == "federated",
+        class_counts=tuple(np.bincount(fit_labels, minlength=len(dataset.class_names)).tolist()),
     )

@@ -264,6 +264,11 @@ class Dataset:
         return len(self.image_shape) == 2
 
     @property
+    def has_given_g(self) -> bool:
+        """Whether the data name the rows of the shared validation set G, so that none is drawn."""
+        return self.reserved is not None and FOR_G in self.reserved
+
+    @property
     def is_many_images(self) -> bool:
         """Whether the rows are images whose features are too large to be kept in memory."""
         return bool(self.image_shape) and 4 * self.measurements.size > EAGER_BYTES_MAX

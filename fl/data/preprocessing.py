@@ -20,7 +20,7 @@ from .rare_categories import find_rare_categories
 
 DEVIATIONS_MAX: Final = 10.0
 """Values are clipped at this distance from the mean, so that no row makes a model overflow."""
-_FIT_ON_HOSPITALS: Final = "set data.prepare to {fit: federated, impute: mean}"
+FIT_ON_HOSPITALS: Final = "set data.prepare to {fit: federated, impute: mean}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +38,8 @@ class Preparation:
     """Whether columns are brought to mean 0 and deviation 1; else they stay as measured."""
     normalise: Normalisation | None = None
     """How images are scaled; None for the default of their data set."""
+    category_deviation: float = 0.0
+    """The smallest deviation by which the feature of a category is divided."""
     pools_rare: bool = True
     """Whether the rare categories of a column share one feature, which names none of them."""
     counts_training_sets: bool = True
@@ -195,7 +197,15 @@ def fit_preprocessing(
     else:
         counted = np.unique(np.concatenate([*fit_rows, *counted_rows]))
         unscaled = _fit_columns(dataset, fit_rows, counted, how)
-    return replace(unscaled, scale=_fit_scale(unscaled, fit_rows)) if how.scale else unscaled
+    if not how.scale:
+        return unscaled
+
+    mean, deviation = _fit_scale(unscaled, fit_rows)
+    # Divided by its own small deviation, a rare category would escape the weight decay.
+    for at, column in enumerate(unscaled.columns or ()):
+        if column.index in dataset.categories:
+            deviation[at] = max(deviation[at], how.category_deviation)
+    return replace(unscaled, scale=(mean, deviation))
 
 
 def _fit_replacements(
@@ -216,7 +226,7 @@ def _fit_columns(
     columns: list[_Column] = []
     rare_counts: dict[str, int] = {}
     fits_public_source = dataset.has_public_source and how.fit == "global"
-    remedy = _FIT_ON_HOSPITALS if fits_public_source else "raise data.global_fraction"
+    remedy = FIT_ON_HOSPITALS if fits_public_source else "raise data.global_fraction"
     for index, name in enumerate(dataset.feature_names):
         values = dataset.measurements[:, index]
         if all(np.isnan(values[rows]).all() for rows in fit_rows):
@@ -254,7 +264,7 @@ def _check_known_categories(dataset: Dataset, index: int, seen: set[int]) -> Non
         raise DataError(
             f"{dataset.name}: column {dataset.feature_names[index]!r}: most rows outside "
             f"data.global have a category that G lacks, such as {commonest!r}; use the same "
-            f"codes, drop it under data.columns.drop or {_FIT_ON_HOSPITALS}"
+            f"codes, drop it under data.columns.drop or {FIT_ON_HOSPITALS}"
         )
 
 

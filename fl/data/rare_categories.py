@@ -1,7 +1,8 @@
-"""Finds the categories whose names would disclose a patient's own value.
+"""Finds the categories that get no feature: those that G lacks, and the rare ones.
 
-A model has a named feature for each category, and an export lists these names. As in the
-suppression of small cells in health statistics, a name needs a minimum number of patients.
+A model has a named feature for each category, and an export lists these names. The name of a rare
+category would disclose a patient's own value, so it needs a minimum number of patients, as in the
+suppression of small cells in health statistics.
 
 G is the shared validation set.
 """
@@ -17,6 +18,9 @@ from .dataset import Dataset, Rows
 _LABELS_MAX: Final = 10
 """The most distinct phrases that still count as labels, such as `Stage IIa`, rather than free
 text."""
+
+_LOST_SHARE_MAX: Final = 0.01
+"""The share of the training rows that may lose their category without a warning."""
 
 _RARE: Final = f"free text or categories of fewer than {CATEGORY_SIZE_MIN} patients"
 
@@ -39,6 +43,21 @@ def find_rare_categories(dataset: Dataset, column: int, rows: Rows) -> set[int]:
     if is_mostly_rare and _are_phrases([names[code] for code in present]):
         return set(present.tolist())  # a frequent note may have been copied from visit to visit
     return set(rare.tolist())
+
+
+def find_lost_columns(dataset: Dataset, global_rows: Rows, training_rows: Rows) -> list[str]:
+    """Return the columns in which many training rows have a category that G lacks.
+
+    Rare categories do not count, since they would get no feature of their own anyway.
+    """
+    names = []
+    for column in dataset.categories:
+        codes = dataset.measurements[:, column]
+        rare = find_rare_categories(dataset, column, training_rows)
+        is_lost = ~np.isnan(codes) & ~np.isin(codes, [*rare, *np.unique(codes[global_rows])])
+        if is_lost[training_rows].sum() > _LOST_SHARE_MAX * len(training_rows):
+            names.append(dataset.feature_names[column])
+    return names
 
 
 def _are_phrases(texts: Sequence[str]) -> bool:

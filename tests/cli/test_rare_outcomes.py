@@ -123,8 +123,8 @@ def test_a_setting_that_shifts_the_risks_is_named(starter, untuned, tmp_path, se
 
 
 def test_a_higher_clip_is_not_advised_against_risks_that_are_too_high(starter, tmp_path):
-    # A model starts at even odds, so after small steps its risks are too high with any noise.
-    small_steps = "rounds=1", "training.learning_rate=0.01"
+    # This model starts at even odds, so after small steps its risks are too high with any noise.
+    small_steps = "model.from_zero=true", "rounds=1", "training.learning_rate=0.01"
     result = run(starter, tmp_path, "privacy={epsilon: 8, clip: 4}", *small_steps)
     (warning,) = warnings_with(result, "too high")
     assert "privacy.clip" not in warning

@@ -5,7 +5,7 @@ import pytest
 from PIL import Image
 
 from tclearn.config.errors import ScenarioError
-from tclearn.fl.models.model import flatten, from_bytes
+from tclearn.fl.models.model import from_bytes
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
@@ -15,7 +15,8 @@ from tests.support.studies import learning_row
 
 def begins_at_zero(scenario):
     coalition = bootstrap(scenario)
-    return not flatten(from_bytes(coalition.plan.model, coalition.first_model.file)).any()
+    weights = from_bytes(coalition.plan.model, coalition.first_model.file)
+    return not weights["layers.00.weight"].any()
 
 
 @pytest.mark.parametrize(("log_odds", "report"), [(-2, "auroc"), (0, None), (2, "auroc")])

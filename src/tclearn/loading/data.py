@@ -8,6 +8,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+import numpy as np
+
 from tclearn.config.errors import DataMismatchError, ScenarioError
 from tclearn.config.mistakes import Path as YamlPath
 from tclearn.config.names.site_names import name_hospitals_by_site
@@ -44,7 +46,8 @@ from tclearn.fl.data.expert_sets import with_expert_sets
 from tclearn.fl.data.lesion_masks import lesion_masks
 from tclearn.fl.data.patient_ids import ids_in_tables
 from tclearn.fl.data.positive_class import with_positive_class
-from tclearn.fl.data.rare_categories import describe_pooling
+from tclearn.fl.data.preprocessing import FIT_ON_HOSPITALS
+from tclearn.fl.data.rare_categories import describe_pooling, find_lost_columns
 from tclearn.fl.data.relapse import relapse
 from tclearn.fl.data.scanners import centred, low_dose, scanners
 from tclearn.fl.data.sources import read_described as files_described
@@ -132,11 +135,13 @@ def data_warnings(data: DataSection, task: str = CLASSIFICATION.name) -> list[st
 
 
 def scenario_warnings(scenario: Scenario) -> list[str]:
-    """Return `data_warnings`, and the remarks on arrivals and withdrawals in the user's files."""
+    """Return `data_warnings`, and the remarks on how a run uses the rows of the user's files."""
+    if not scenario.data.files:
+        return []
     warnings = data_warnings(scenario.data, scenario.task)
-    if not (scenario.data.files and scenario.keeps_blocks):
-        return warnings
-    _, remarks = account_for_rows(scenario, read_data(scenario.data))
+    dataset = read_data(scenario.data)
+    _, remarks = account_for_rows(scenario, dataset)
+    remarks += tuple(remark_on_lost_categories(scenario, dataset))
     return [*warnings, *(f"data: {remark}" for remark in remarks)]
 
 
@@ -270,9 +275,8 @@ def split_cohort(scenario: Scenario) -> Cohort:
     if scenario.keeps_blocks:
         return load_timeline(scenario, seed).cohort_at(scenario.rounds)
     dataset = load_dataset(scenario, seed)
-    cohort = build_cohort(
-        dataset, divide_dataset(scenario, dataset, seed), _plan_preparation(scenario)
-    )
+    division = divide_dataset(scenario, dataset, seed)
+    cohort = build_cohort(dataset, division, plan_preparation(scenario, dataset))
     if not scenario.data.expert_fraction_ppm:
         return cohort
     try:
@@ -292,7 +296,8 @@ def load_timeline(scenario: Scenario, seed: int) -> Timeline:
         ids = ids_in_tables(by_site, build_table_spec(data), data.patient, dataset.site_names)
     dataset = apply_task(dataset, scenario.task)
     division = divide_dataset(scenario, dataset, seed)
-    return build_timeline(scenario, dataset, division, ids, _plan_preparation(scenario), seed)
+    preparation = plan_preparation(scenario, dataset)
+    return build_timeline(scenario, dataset, division, ids, preparation, seed)
 
 
 def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
@@ -303,25 +308,65 @@ def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
     first = first_block(division, assign_blocks(scenario, dataset, division, seed))
     if dataset.targets is not None:
         dataset = replace(dataset, task=dataset.task.fit(dataset.targets[first.global_rows]))
-    return fit_on_division(dataset, first, _plan_preparation(scenario))
+    return fit_on_division(dataset, first, plan_preparation(scenario, dataset))
 
 
-def preparation_of(data: DataSection) -> Preparation:
-    """Return the preprocessing settings of a `data` section."""
+def preparation_of(data: DataSection, dataset: Dataset, *, is_private: bool = False) -> Preparation:
+    """Return the preprocessing settings of a `data` section.
+
+    Args:
+        is_private: Whether the scenario has differential privacy. No epsilon would hold if the
+            public features depended on exact counts or sums of training rows.
+    """
     prepare = data.prepare
+    fit = prepare.fit
+    if fit == "auto":
+        # Users name the rows of G in order to keep the hospitals' patients private.
+        needs_g = is_private or dataset.has_given_g or prepare.impute == "median"
+        fit = "global" if needs_g else "federated"
     return Preparation(
-        fit=prepare.fit,
+        fit=fit,
         impute=prepare.impute,
         indicators=prepare.indicators,
         scale=prepare.scale,
         normalise=prepare.normalise,
+        category_deviation=prepare.category_deviation,
         pools_rare=data.behaviour.pools_rare_categories,
+        counts_training_sets=not is_private,
     )
 
 
-def _plan_preparation(scenario: Scenario) -> Preparation:
-    # No epsilon would hold if the public features depended on exact counts of training rows.
-    return replace(preparation_of(scenario.data), counts_training_sets=scenario.privacy is None)
+def plan_preparation(scenario: Scenario, dataset: Dataset) -> Preparation:
+    """Return the preprocessing settings with which a scenario runs."""
+    return preparation_of(scenario.data, dataset, is_private=scenario.privacy is not None)
+
+
+def remark_on_lost_categories(scenario: Scenario, dataset: Dataset) -> Iterator[str]:
+    """Warn if the features come from G, and it lacks categories that the hospitals have.
+
+    The warning names only the columns, because the hospitals' categories may be private.
+    """
+    if not dataset.categories or plan_preparation(scenario, dataset).fit != "global":
+        return
+    seed = cohort_seed(scenario)
+    try:
+        if scenario.task in TASKS:  # a warning runs no code
+            dataset = apply_task(dataset, scenario.task)
+        division = divide_dataset(scenario, dataset, seed)
+    except DataMismatchError:
+        return  # the run reports it
+    global_rows = first_block(
+        division, assign_blocks(scenario, dataset, division, seed)
+    ).global_rows
+    training_rows = np.concatenate([hospital.train for hospital in division.hospitals])
+    if columns := find_lost_columns(dataset, global_rows, training_rows):
+        remedy = "give G more rows" if dataset.has_given_g else "raise data.global_fraction"
+        if scenario.privacy is None:
+            remedy += f", or {FIT_ON_HOSPITALS} to share the hospitals' counts and sums"
+        yield (
+            f"{', '.join(columns)}: G lacks categories that the hospitals have, so the model "
+            f"cannot tell them apart; {remedy}"
+        )
 
 
 def remark_on_preparation(scenario: Scenario, cohort: Cohort) -> Iterator[str]:

@@ -39,8 +39,10 @@ from .data import (
     check_data,
     fractions_of,
     pair_hospitals,
+    plan_preparation,
     preparation_of,
     read_described,
+    remark_on_lost_categories,
 )
 from .scenario import library, scenario_from
 from .site_files import find_source, read_site_tables
@@ -105,9 +107,11 @@ def inspect_scenario_data(scenario: Scenario) -> DataCheck:
     hospitals = [hospital for _, hospital in sorted(pairs)] if by_site else []
     names: dict[str, str] = dict(zip(dataset.hospital_sites, hospitals, strict=False))
     rows, remarks = account_for_rows(scenario, dataset)
+    remarks += tuple(remark_on_lost_categories(scenario, dataset))
     described = build_dictionary(dataset, tables, spec)
     described = replace(described, remarks=(*described.remarks, *remarks))
-    return _with_preparation(DataCheck(dataset, described, names, rows=rows), data)
+    check = DataCheck(dataset, described, names, rows=rows)
+    return _with_preparation(check, plan_preparation(scenario, dataset))
 
 
 def inspect_data_file(name: str | Sequence[str], overrides: Sequence[str] = ()) -> DataCheck:
@@ -161,9 +165,9 @@ def _with_remarks(check: DataCheck, remarks: Sequence[str]) -> DataCheck:
     return replace(check, dictionary=described)
 
 
-def _with_preparation(check: DataCheck, data: DataSection) -> DataCheck:
-    remarks = [*remark_on_scaling(check.dataset, data.prepare.normalise)]
-    return replace(_with_remarks(check, remarks), preparation=preparation_of(data))
+def _with_preparation(check: DataCheck, preparation: Preparation) -> DataCheck:
+    remarks = [*remark_on_scaling(check.dataset, preparation.normalise)]
+    return replace(_with_remarks(check, remarks), preparation=preparation)
 
 
 def _inspect_image_table(table: "Table", declared: TableSpec, request: StarterRequest) -> DataCheck:
@@ -205,7 +209,8 @@ def _inspect_source(
     def reread(merge: Merge) -> Dataset:
         return read_described(data.model_copy(update={"merge": merge}))[0].with_task(task)
 
-    check = _with_preparation(DataCheck(dataset, build_dictionary(dataset, tables, spec), {}), data)
+    check = DataCheck(dataset, build_dictionary(dataset, tables, spec), {})
+    check = _with_preparation(check, preparation_of(data, dataset))
     return _with_starter(check, request, keys, reread)
 
 

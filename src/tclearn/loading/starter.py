@@ -12,7 +12,7 @@ from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import BY_SITE, Scenario
 from tclearn.config.schema.data_section import DataSection
-from tclearn.config.schema.fields import NAME_PATTERN
+from tclearn.config.schema.fields import AUTO, NAME_PATTERN
 from tclearn.config.schema.learning_sections import SelectionSection
 from tclearn.config.schema.removal import NONE
 from tclearn.fl.data import Dataset, Fractions, Iid, check_rows, divide
@@ -26,11 +26,13 @@ from tclearn.fl.tasks import CLASSIFICATION
 
 from .data import fractions_of
 from .starter_request import StarterRequest, apply_settings
-from .starter_settings import Choices, choose_rounds, choose_settings
+from .starter_settings import Choices, choose_category_deviation, choose_rounds, choose_settings
 
 _LINE_CHARACTERS: Final = 78
 _COMMENT_COLUMN: Final = 24
 _SHARING: Final = "# global_fraction is the share of patients whose records every hospital gets."
+_SUMS: Final = "# With fit: auto, hospitals also share counts and sums, unless you add privacy."
+_DROPPED: Final = "# To keep a column, remove it from drop; if it is text, add it to categories."
 _SELECTION: Final = "selection: {}            # on: drops the worst updates; needs them unmasked"
 _SELECTING_HOSPITALS_MIN: Final = 4
 """The fewest hospitals for which `selection` is proposed. It leaves out fewer than a third of the
@@ -54,13 +56,15 @@ def propose_scenario(
         request: The user's own settings, such as `rounds=20`, which replace the proposed values.
     """
     count = hospital_count or len(dataset.hospital_sites)
-    draws_g = dataset.reserved is None or FOR_G not in dataset.reserved
+    draws_g = not dataset.has_given_g
+    prepare = _propose_preparation(dataset, request)
     plain = re.sub(r"[^a-z0-9]+", "-", dataset.name.lower()).strip("-")
     tree: dict[str, Any] = {
         "scenario": plain if re.match(NAME_PATTERN, plain) else f"data-{plain}".rstrip("-")[:64],
         "hospitals": BY_SITE if hospital_count is None else hospital_count,
         "data": {
             **_with_positive_class(dataset, data),
+            **({"prepare": prepare} if prepare else {}),
             **_state_fractions(fractions_of(request.data), draws_g=draws_g),
         },
     }
@@ -83,8 +87,8 @@ def propose_scenario(
 
     lines: list[str] = []
     for name, value in tree.items():
-        if name == "data" and draws_g:
-            lines.append(_SHARING)
+        if name == "data":
+            lines += _comment_on_data(value, draws_g=draws_g)
         if name in (*sections, "data") and isinstance(value, dict) and value:
             lines += _format_section(name, value, sections.get(name, {}))
         else:
@@ -165,6 +169,21 @@ def _fits(request: StarterRequest, key: str, value: object) -> bool:
     return not any(feature.when(value) for feature in features)
 
 
+def _propose_preparation(dataset: Dataset, request: StarterRequest) -> dict[str, Any]:
+    """Return the keys of `data.prepare`: the user's own, and those that suit a table."""
+    own_keys = request.data.prepare.model_dump(exclude_unset=True)
+    if dataset.image_shape:
+        return own_keys
+    keys: dict[str, Any] = {}
+    # A small G lacks categories, and misjudges the scale of rare flags.
+    may_share_sums = not dataset.has_given_g and _fits(request, "data.prepare.fit", "federated")
+    if may_share_sums and "fit" not in own_keys and own_keys.get("impute") != "median":
+        keys = {"fit": AUTO, "impute": "mean"}
+    if request.data.prepare.scale and (deviation := choose_category_deviation(dataset)):
+        keys["category_deviation"] = deviation
+    return keys | own_keys
+
+
 def _with_positive_class(dataset: Dataset, data: Mapping[str, Any]) -> Mapping[str, Any]:
     """Declare the positive class of folders or arrays; that of a table comes with its column."""
     if "label" in data or dataset.task is not CLASSIFICATION:
@@ -186,6 +205,16 @@ def _state_fractions(fractions: Fractions, *, draws_g: bool) -> dict[str, str]:
         for name, ppm in asdict(fractions).items()
         if ppm != defaults[name] or (name == "global_ppm" and draws_g)
     }
+
+
+def _comment_on_data(data: Mapping[str, Any], *, draws_g: bool) -> Iterator[str]:
+    """Yield the comments on what the `data` section shares and leaves out."""
+    if draws_g:
+        yield _SHARING
+    if data.get("prepare", {}).get("fit") == AUTO:
+        yield _SUMS
+    if data.get("columns", {}).get("drop"):
+        yield _DROPPED
 
 
 def _format_section(name: str, values: Mapping[str, Any], choices: Choices) -> Iterator[str]:

@@ -10,7 +10,7 @@ from tclearn.fl.data import Dataset
 from tclearn.fl.data.advice.summary import summarise_set
 from tclearn.fl.data.normalisation import choose_methods
 from tclearn.formatting.parts import Output
-from tclearn.loading.data import cohort_seed, divide_dataset, load_dataset
+from tclearn.loading.data import cohort_seed, divide_dataset, load_dataset, plan_preparation
 
 from ..data.dictionary import align_grid, counts, describe_dataset, figures
 from .rounds import SETS_LEGEND
@@ -55,7 +55,7 @@ def _remarks(scenario: Scenario, dataset: Dataset, *, has_test_set: bool) -> str
     subject = (
         "Missing values are imputed and features" if dataset.gaps(slice(None)).any() else "Features"
     )
-    prepare = scenario.data.prepare
+    prepare = plan_preparation(scenario, dataset)
     scaling = f"{subject} are scaled by {fitted[prepare.fit]}."
     methods = set(choose_methods(dataset, prepare.normalise, scale=True))
     if methods == {"image"}:

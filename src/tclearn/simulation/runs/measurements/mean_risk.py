@@ -1,34 +1,51 @@
 """Warns of a risk model whose mean risk is far from the observed rate."""
 
-import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 import numpy as np
 
 from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import LogisticModel
 from tclearn.fl.evaluation.performance import Evaluation
+from tclearn.fl.tasks import CLASSIFICATION
 
+from ..summary_parts.performance import compare_risk
 from .model_quality import CLEAR_ERRORS
 
 _TOLERATED_SHARE: Final = 1 / 5
-"""How far the mean risk may be off, as a share of the rate of the rarer class."""
+"""How far a class's mean risk may be off, as a share of its rate or, if less, of the others'."""
 
 
-def warn_of_mean_risk(scenario: Scenario, rows: Evaluation | None) -> Iterator[str]:
+def warn_of_mean_risk(
+    scenario: Scenario, rows: Evaluation | None, class_names: Sequence[str]
+) -> Iterator[str]:
     """Yield a warning if the predicted risks are off on average, which an AUROC hides."""
-    if scenario.validation.report != "auroc" or rows is None:
+    if rows is None or rows.task is not CLASSIFICATION or rows.predictions is None:
         return
-    risk, rate = rows.measure_risk()
-    if risk is None or rate is None:
+    is_binary, validation = len(class_names) == 2, scenario.validation
+    # One of several classes can be rare although none dominates, and the accuracy is reported.
+    if validation.report != "auroc" and (is_binary or validation.score != "likelihood"):
         return
+
+    risks = rows.predictions.mean(axis=0)
+    rates = np.bincount(rows.samples.labels, minlength=len(risks)) / len(rows.samples)
     patients = rows.samples.patients
     patient_count = len(rows.samples if patients is None else np.unique(patients))
-    sampling_margin = CLEAR_ERRORS * math.sqrt(rate * (1 - rate) / patient_count)
-    if abs(risk - rate) > max(sampling_margin, _TOLERATED_SHARE * min(rate, 1 - rate)):
-        direction = "high" if risk > rate else "low"
-        cause = _guess_cause(scenario, understates_rare_class=(risk < rate) == (rate < 1 / 2))
-        yield f"the predicted risks are too {direction} on average; {cause}"
+    sampling_margins = CLEAR_ERRORS * np.sqrt(rates * (1 - rates) / patient_count)
+    margins = np.maximum(sampling_margins, _TOLERATED_SHARE * np.minimum(rates, 1 - rates))
+    wrong = np.flatnonzero((abs(risks - rates) > margins) & (rates > 0))
+    if not len(wrong):
+        return
+
+    rarest = wrong[rates[wrong].argmin()]
+    cause = _guess_cause(scenario, understates_rare_class=risks[rarest] < rates[rarest])
+    label = 1 if is_binary else rarest
+    direction = "high" if risks[label] > rates[label] else "low"
+    finding = f"the predicted risks are too {direction} on average"
+    if not is_binary:  # only two classes have the line `mean risk`
+        finding += f": {compare_risk(class_names[label], risks[label], rates[label])}"
+    yield f"{finding}; {cause}"
 
 
 def _guess_cause(scenario: Scenario, *, understates_rare_class: bool) -> str:
@@ -46,7 +63,9 @@ def _guess_cause(scenario: Scenario, *, understates_rare_class: bool) -> str:
     if scenario.faults:
         return "the faults may be the cause"
     if not understates_rare_class:
-        # A model starts at even odds, and a decay of its intercept pulls it back there.
+        # A model may start at even odds, and a decay of its intercept pulls it back there.
+        if isinstance(scenario.model, LogisticModel) and scenario.model.from_zero is True:
+            return "set model.from_zero to weights, so that they start at the class frequencies"
         lower_decay = " or a lower training.weight_decay" if scenario.training.decay_biases else ""
         return f"try more rounds{lower_decay}, unless the sites' rates differ"
     return "hospitals with hardly any patients of the rarer class may be the cause"

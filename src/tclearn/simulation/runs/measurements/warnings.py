@@ -76,7 +76,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
         yield f"no model was accepted, although the scenario has no faults{_cause(outcome)}"
     elif has_result and outcome.stopped_by is None and outcome.on_test is not None:
         yield from warn_of_bad_model(coalition, outcome.on_test)
-        yield from warn_of_mean_risk(scenario, outcome.on_test.rows)
+        yield from warn_of_mean_risk(scenario, outcome.on_test.rows, coalition.cohort.class_names)
         if is_finished:
             yield from warn_of_pooling(scenario, coalition, outcome.on_test, outcome.accepted_count)
     yield from rejections

@@ -132,9 +132,12 @@ def describe_risk(performance: Performance) -> str:
     """Describe the mean predicted risk and the observed rate; empty if the run has none."""
     if performance.mean_risk is None or performance.observed_rate is None:
         return ""
-    predicted = _format_risk(performance.mean_risk)
-    observed = _format_risk(performance.observed_rate)
-    return f"{predicted} predicted for {performance.positive!r}, {observed} observed"
+    return compare_risk(performance.positive, performance.mean_risk, performance.observed_rate)
+
+
+def compare_risk(name: str | None, mean_risk: float, rate: float) -> str:
+    """Describe the mean predicted risk of a class, and its observed rate."""
+    return f"{_format_risk(mean_risk)} predicted for {name!r}, {_format_risk(rate)} observed"
 
 
 def _format_risk(risk: float) -> str:

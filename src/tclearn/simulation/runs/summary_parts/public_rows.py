@@ -23,6 +23,9 @@ class PublicRows:
     """Whether the data name the rows of G."""
     hospital_sites: tuple[str, ...] | None
     """The sites that have both public rows and rows at a hospital; None without sites."""
+    shares_sums: bool | None = None
+    """Whether the hospitals also share counts and sums of their training sets, for the
+    preprocessing; None if the run does not say."""
 
 
 def measure_public_rows(run: StoppedRun) -> PublicRows:
@@ -37,7 +40,12 @@ def measure_public_rows(run: StoppedRun) -> PublicRows:
         public = {site for samples in public_sets for site in sites[samples.source_rows].tolist()}
         held = {site for share in cohort.shares for site in sites[share.train.source_rows].tolist()}
         names = tuple(cohort.site_names[site] for site in sorted(public & held))
-    return PublicRows(drawn_ppm=global_ppm + root_ppm, is_given=is_given, hospital_sites=names)
+    return PublicRows(
+        drawn_ppm=global_ppm + root_ppm,
+        is_given=is_given,
+        hospital_sites=names,
+        shares_sums=cohort.shares_sums,
+    )
 
 
 def public_row_lines(public: PublicRows) -> Lines:
@@ -55,4 +63,6 @@ def describe_public_rows(public: PublicRows) -> str:
         text += f"; some are from {abbreviate_names(public.hospital_sites, _NAMES_MAX)}"
     elif public.is_given and public.hospital_sites is not None:
         text += "; none are from a hospital's site"
+    if public.shares_sums:
+        text += "; each hospital also shares exact counts and sums of its training set"
     return text

@@ -242,8 +242,8 @@ def _format_call(frame: pd.DataFrame, spec: TableSpec, scenario: str) -> str:
         overrides["data.partition"] = "iid"
     sections = ("model", "training", "validation", "selection")
     overrides |= {name: tree[name] for name in sections if name in tree}
-    if "merge" in tree["data"]:
-        overrides["data.merge"] = tree["data"]["merge"]
+    keys = [key for key in ("merge", "prepare") if key in tree["data"]]
+    overrides |= {f"data.{key}": tree["data"][key] for key in keys}
     if spec.positive or spec.positive_class:
         overrides["data.label"] = tree["data"]["label"]
     if spec.drop_rows or spec.missing_where or any(spec.missing):
