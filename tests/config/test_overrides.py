@@ -7,6 +7,7 @@ from itertools import product
 import pytest
 
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
+from tclearn.config.overrides.changes import split_setting
 from tclearn.config.parsing.document import find
 from tclearn.config.parsing.grammar import list_keys, list_paths, list_schemas, list_words
 from tclearn.config.parsing.selectors import select_hospital
@@ -197,3 +198,21 @@ def test_a_description_may_be_folded():
 def test_what_the_yaml_library_cannot_read_is_an_error_with_its_line(text, line):
     with pytest.raises(ScenarioError, match=f"^x:{line}: "):
         parse(text, "x")
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [
+        ("network.uplinks.zone=far", "9 Mbit/s"),
+        ("scenario.network.regions.places.country=new zealand", "sydney"),
+        ("protocol.quorum_sets.zone=far.threshold", "2"),
+        ("protocol.quorum_sets.zone=far.validators", "zone=near"),
+        ("protocol.quorum_sets.a", "{threshold: 1, validators: [zone=far]}"),
+        ("protocol.quorum_sets.a.validators", "zone=far"),
+        ("review.conflicts.zone=far", "[a]"),
+        ("review.conflicts.a", "zone=far"),
+        ("faults.0.hospital", "zone=far"),
+    ],
+)
+def test_a_tag_may_stand_in_the_key_or_in_the_value_of_a_setting(key, value):
+    assert split_setting(f"{key}={value}") == (key, "=", value)

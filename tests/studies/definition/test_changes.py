@@ -8,10 +8,10 @@ import pytest
 
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
 from tclearn.config.parsing.document import find
-from tclearn.config.parsing.grammar import list_keys, list_paths, list_schemas, list_words
-from tclearn.loading.scenario import grammar, load, resolve_scenario
+from tclearn.loading.scenario import load, resolve_scenario
 from tclearn.studies.definition.source import parse
 from tests.support.campaign import stride
+from tests.support.changes import list_changes
 from tests.support.studies import planned
 
 BASE = """
@@ -46,8 +46,6 @@ withdraw: {patients: 5 %, from_round: 3}
 """
 """It has what `BASE` rules out, and leaves the other sections to their defaults."""
 STUDY = {"study": "x", "base": "base.yaml", "question": {"of": "halt"}}
-OF_THE_STUDY = ("scenario", "seed", "description", "expect")
-VALUES = {"integer": [3], "number": [0.25], "boolean": [True], "string": ["20 ms"], "array": [[]]}
 
 
 @pytest.fixture
@@ -77,22 +75,6 @@ def change(way, key, value):
         return resolve_scenario(WAYS[way](key, value))
     except ScenarioError:
         return None
-
-
-def list_changes(tree):
-    """Each key of the schema and of the base's lists, with a value of each type that it takes."""
-    paths = [path for path in list_paths(grammar()) if path[0] not in OF_THE_STUDY]
-    lists = [path for path in paths if isinstance(find(tree, path), list) and find(tree, path)]
-    for path in lists:
-        entry = (*path, len(find(tree, path)) - 1)
-        paths += [entry, *((*entry, key) for key in list_keys(list_schemas(entry, grammar())))]
-    for path in paths:
-        schemas = list_schemas(path, grammar())
-        types = str([schema.get("type") for schema in schemas])
-        values = [value for name in VALUES if name in types for value in VALUES[name]]
-        values = list_words(schemas)[-2:] or values or ["none"]
-        if path[0] != "hospitals":  # only a run drops the faults of hospitals that are gone
-            yield from ((".".join(map(str, path)), value) for value in values)
 
 
 @pytest.mark.slow

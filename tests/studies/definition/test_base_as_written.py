@@ -1,0 +1,237 @@
+"""A study's base with a change gives the scenario that the file gives if it is edited by hand.
+
+The one documented difference is `last`, which stays with the last hospital of the base.
+"""
+
+import json
+import random
+import warnings
+from copy import deepcopy
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tclearn.config.errors import DroppedSettingWarning, ScenarioError
+from tclearn.errors import Error
+from tclearn.loading.scenario import load, resolve_scenario
+from tclearn.studies.definition.effective import resolve_plan
+from tests.support.campaign import stride, thinned
+from tests.support.changes import OF_THE_STUDY, list_changes
+from tests.support.studies import planned
+
+BASES = yaml.safe_load("""
+named:
+  hospitals: [a, b, c, d, e]
+  protocol: {name: authority, authority: last}
+  network: {uplinks: {last: 1 Mbit/s}}
+  notices: [{kind: leave, hospital: last-1, from_round: 2}]
+  faults: [{kind: poison, hospital: last, attack: sign-flip}, {kind: silence, hospital: 2}]
+tags:
+  hospitals: 6
+  tags: {zone: {far: [2, 3], near: [1]}}
+  network: {uplinks: {zone=far: 1 Mbit/s}}
+  faults:
+    - {kind: poison, hospital: zone=far, attack: sign-flip}
+    - {kind: poison, hospital: 6, attack: scaling}
+trust:
+  protocol:
+    quorum_sets: {a: &set {threshold: 3, validators: [a, b, c, d]}, b: *set, c: *set, d: *set}
+masked:
+  hospitals: 5
+  model: {kind: mlp}
+  training: {scheme: fedavg}
+  proof: {norm_bound: 1.0}
+  time_limit: auto
+  protection: {aggregation: masking}
+  validation: {epsilon_global: auto}
+sites:
+  hospitals: by-site
+  data: {source: table.csv, label: ill, site: site}
+held-out:
+  hospitals: by-site
+  data: {source: table.csv, label: ill, site: site, test: {site: 3}}
+""")
+
+DERIVING = yaml.safe_load("""
+named:
+  hospitals: [[e, d, c, b, a], [a, b, c, d, e, f]]
+  faults.0.factor: [3]
+tags:
+  hospitals: [7]
+  tags.zone.far: [[4, 5]]
+  network.uplinks.zone=far: [9 Mbit/s]
+  faults.0.factor: [3]
+  faults.0.hospital: [zone=near]
+  faults.1.factor: [3]
+trust:
+  protocol.quorum_sets.e: [{threshold: 1, validators: [a]}]
+sites:
+  hospitals: [3]
+  data.source: [fewer.csv, renamed.csv]
+  data.test: [{site: 0}]
+  data.global: [{site: 0}]
+  data.site: [grade]
+  data.wards: [2]
+  data: [{source: table.csv, label: old, site: site}]
+held-out:
+  data.test: [{site: 1}]
+""")
+"""For some bases, the values of keys from which loading derives other values."""
+
+STUDY = {"study": "s", "base": "base.yaml", "fidelity": "protocol", "question": {"of": "halt"}}
+
+
+@pytest.fixture(autouse=True)
+def among_tables(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    rng = random.Random(0)
+    for name, sites in ("table", "01234"), ("fewer", "0123"), ("renamed", "vwxyz"):
+        rows = [(site, rng.gauss(0, 1), index) for site in sites for index in range(30)]
+        lines = [f"{site},{a:.2f},{i % 3},{i % 2},{int(a > 0)}\n" for site, a, i in rows]
+        Path(f"{name}.csv").write_text("site,a,grade,old,ill\n" + "".join(lines), "utf-8")
+    with warnings.catch_warnings(action="ignore", category=DroppedSettingWarning):
+        yield
+
+
+def write(name, tree):
+    Path(name).write_text(json.dumps({"scenario": "s", **tree}), "utf-8")
+    return name
+
+
+def edit(tree, key, value):
+    """What a user does in an editor."""
+    node = tree = json.loads(json.dumps(tree))
+    *steps, last = [int(step) if step.isdigit() else step for step in key.split(".")]
+    for step in steps:
+        node = node.setdefault(step, {}) if isinstance(node, dict) else node[step]
+    node[last] = deepcopy(value)
+    return tree
+
+
+def name_last(tree):
+    """Write the names of the `named` base instead of `last`."""
+    return json.loads(json.dumps(tree).replace('"last"', '"e"').replace('"last-1"', '"d"'))
+
+
+def plan_cell(keys, *settings, stored=False):
+    plan = planned(json.dumps(STUDY | keys), *settings)
+    if stored:
+        plan = planned(json.dumps(resolve_plan(plan)))
+    return plan.families[0].task.scenario
+
+
+def attempt(make):
+    """The values of a scenario; None if it is refused."""
+    try:
+        values = resolve_scenario(make())
+    except Error:
+        return None
+    return {key: values[key] for key in values if key not in OF_THE_STUDY}
+
+
+def list_differing_routes(base, key, value):
+    """The routes on which a change differs from an edit by hand; None if that edit is invalid."""
+    try:
+        edited = edit(name_last(base), key, value)
+    except (LookupError, TypeError):  # the base has a short form there
+        return None
+    by_hand = attempt(lambda: load(write("hand.yaml", edited)))
+    if by_hand is None:
+        return None
+    write("base.yaml", base)
+    setting = f"{key}={json.dumps(value)}"
+    sweep = {"sweep": {"axis": {"label": {key: value}}}}
+    routes = {
+        "run --set": lambda: load(write("run.yaml", name_last(base)), [setting]),
+        "axis": lambda: plan_cell(sweep),
+        "stored": lambda: plan_cell(sweep, stored=True),
+        "scenario": lambda: plan_cell({"scenario": {key: value}}),
+        "study --set": lambda: plan_cell({}, setting),
+    }
+    return [route for route, make in routes.items() if attempt(make) != by_hand]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "key", "value"),
+    [
+        (name, key, value)
+        for name, changes in DERIVING.items()
+        for key, values in changes.items()
+        for value in values
+    ],
+)
+def test_a_change_reaches_all_that_is_derived_from_its_key(name, key, value):
+    assert list_differing_routes(BASES[name], key, value) == []
+
+
+@pytest.mark.slow
+@pytest.mark.campaign
+@pytest.mark.parametrize("name", thinned(BASES, ["tags", "sites"]))
+def test_every_key_of_the_schema_changes_a_base_as_an_editor_does(name):
+    base = BASES[name]
+    # A short form such as `protocol: pbft` sets one key, and keeps the rest of its section.
+    changes = [change for change in list_changes(base) if not isinstance(base.get(change[0]), dict)]
+    changes = changes[:: stride(13, 1)]
+    routes = {repr(change): list_differing_routes(base, *change) for change in changes}
+    assert {change: differing for change, differing in routes.items() if differing} == {}
+    assert list(routes.values()).count([]) > len(changes) / 8
+
+
+def test_last_stays_with_its_hospital_anywhere_in_a_base():
+    base = {
+        "hospitals": 5,
+        "tags": {"zone": {"far": ["last-2"]}},
+        "protocol": {"name": "authority", "authority": "last"},
+        "network": {"uplinks": {"last": "1 Mbit/s"}},
+        "faults": [{"kind": "silence", "hospital": ["zone=far", "last-1"]}],
+    }
+    write("base.yaml", base)
+    cell = plan_cell({"sweep": {"hospitals": [7]}})
+    assert cell.protocol.authority == "hospital-5"
+    assert list(resolve_scenario(cell)["network"]["uplinks"]) == ["hospital-5"]
+    assert [fault.hospital for fault in cell.faults] == ["hospital-3", "hospital-4"]
+    own = plan_cell({"sweep": {"hospitals": [7]}, "protocol.authority": "last"})
+    assert own.protocol.authority == "hospital-7"
+    with pytest.raises(ScenarioError, match="hospital-5"):
+        plan_cell({"sweep": {"hospitals": [4]}})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("change", "hospital"),
+    [({"data.source": "table.csv"}, "site-3"), ({"data.wards": 2}, "site-3-2")],
+)
+def test_the_last_site_stays_unless_the_study_regroups_the_sites(change, hospital):
+    base = edit(BASES["sites"], "data.source", "fewer.csv")
+    write("base.yaml", base | {"faults": [{"kind": "silence", "hospital": "last"}]})
+    assert plan_cell({"sweep": {"axis": {"label": change}}}).faults[0].hospital == hospital
+
+
+@pytest.mark.parametrize("written", ["3", "last", "hospital-3"])
+@pytest.mark.parametrize("changed", ["3", "last", "hospital-3"])
+def test_a_change_finds_the_entry_of_a_hospital_under_any_spelling(written, changed):
+    write("base.yaml", {"hospitals": 3, "network": {"uplinks": {written: "1 Mbit/s"}}})
+    key = f"network.uplinks.{changed}"
+    cells = [
+        load("base.yaml", [f"{key}=9 Mbit/s"]),
+        plan_cell({"scenario": {key: "9 Mbit/s"}}),
+        plan_cell({}, f"{key}=9 Mbit/s"),
+        plan_cell({"sweep": {key: ["9 Mbit/s"]}}, stored=True),
+    ]
+    for cell in cells:
+        assert resolve_scenario(cell)["network"]["uplinks"] == {"hospital-3": "9 Mbit/s"}
+
+
+def test_a_stored_study_of_sites_has_the_defaults_of_its_cells():
+    write("base.yaml", BASES["sites"])
+    stored = resolve_plan(planned(json.dumps(STUDY | {"sweep": {"rounds": [1, 2]}})))
+    assert stored["scenario"]["data"]["semantics"] == load("base.yaml").data.semantics
+
+
+def test_an_override_of_an_axis_may_name_a_tag():
+    write("base.yaml", BASES["tags"])
+    key = "network.uplinks.zone=far"
+    cell = plan_cell({"sweep": {key: ["2 Mbit/s"]}}, f"{key}=9 Mbit/s")
+    assert set(resolve_scenario(cell)["network"]["uplinks"].values()) == {"9 Mbit/s"}
