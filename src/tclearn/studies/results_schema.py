@@ -412,6 +412,17 @@ class ExpectationResult(_StoredRecord):
     recorded."""
 
 
+class UndecidedComparison(TypedDict):
+    """A comparison that needs more replications."""
+
+    cell: str
+    """The id of the cell; in a ranking, that of the best method's worst cell."""
+    against: str | None
+    """The id of the reference cell; None in a ranking."""
+    replications: int | None
+    """Roughly how many replications would decide it; None if 1,000 would not."""
+
+
 class StudyFacts(_StoredRecord):
     """Everything that a study found."""
 
@@ -446,6 +457,8 @@ class StudyFacts(_StoredRecord):
     beaten_by: dict[str, str] | None = None
     """Maps each method that is beaten on the measured patients to one that beats it. A method is
     identified by the id of its worst cell. None if no such comparison was recorded."""
+    undecided: list[UndecidedComparison] = []
+    """Up to three rankings or differences that the runs left undecided."""
 
     @property
     def questions(self) -> list[QuestionAsked]:

@@ -37,8 +37,7 @@ def add_defeats(results: StudyFacts, compared: Comparisons) -> StudyFacts:
     beaten_by: dict[str, str] = {}
     outranked: list[str] = []
     for ranking in rankings:
-        # The finding has a sentence for each condition, so they share the error (Bonferroni).
-        error = (1 - (ranking.results.question.confidence or 0)) / len(rankings)
+        error = share_error(ranking, len(rankings))
         of = ranking.methods[0].worst.estimate.of
         general_defeats = _Contest(compared, of, on_measured_patients=False).decide(
             ranking.methods, error
@@ -49,6 +48,17 @@ def add_defeats(results: StudyFacts, compared: Comparisons) -> StudyFacts:
         outranked += general_defeats
         beaten_by |= measured_defeats | general_defeats
     return results.model_copy(update={"outranked": outranked, "beaten_by": beaten_by})
+
+
+def share_error(ranking: Ranking, ranking_count: int) -> float:
+    """The error probability of one of the rankings that a finding states (Bonferroni)."""
+    return (1 - (ranking.results.question.confidence or 0)) / ranking_count
+
+
+def has_lead(compared: Comparisons, method: Method, other: Method, error: float) -> bool:
+    """Whether a method beats another on the measured patients, at this error probability."""
+    contest = _Contest(compared, method.worst.estimate.of, on_measured_patients=True)
+    return contest.beats(method, other, error)
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +92,7 @@ class _Contest:
     def _challenge(self, methods: Sequence[Method], error: float) -> dict[str, str]:
         """Map each method that the first one beats to that winner, at this `error` per test."""
         first, *others = methods
-        beaten = [other.worst.id for other in others if self._beats(first, other, error)]
+        beaten = [other.worst.id for other in others if self.beats(first, other, error)]
         # A method that never does better than a beaten one is beaten too, whatever its own test.
         return {
             other.worst.id: first.worst.id
@@ -90,10 +100,11 @@ class _Contest:
             if any(self.compared.is_never_better(self.of, other.worst.id, cell) for cell in beaten)
         }
 
-    def _beats(self, method: Method, other: Method, error: float) -> bool:
+    def beats(self, method: Method, other: Method, error: float) -> bool:
+        """Whether each cell of a method is significantly better than the other's worst."""
         if other.worst.estimate.value is None:
             # All runs of `other` failed. With enough seeds, that is taken to be certain.
-            is_certain = other.worst.replications >= IDENTICAL_SEEDS_MIN
+            is_certain = len(self.compared.read(other.worst.id)) >= IDENTICAL_SEEDS_MIN
             return is_certain and not any(cell.count_missing(self.of) for cell in method.cells)
 
         # The same runs chose the other's worst attack, so the candidates share the error.

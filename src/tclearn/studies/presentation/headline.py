@@ -31,6 +31,7 @@ from ..wording.omissions import compute_failed_share
 from .description import describe
 from .fewest import has_failure_curves
 from .threshold_sentence import describe_needed_hospitals
+from .undecided import describe_undecided
 
 KeyResult: TypeAlias = tuple[str, str, str]
 """One headline number of a study, as its label, its formatted value and a note."""
@@ -58,11 +59,12 @@ def state_answer(results: StudyFacts, *, omits_numbers: bool = False) -> str:
     if has_failure_curves(results):
         return "" if omits_numbers else f"{describe_needed_hospitals(results)}."
     if rankings := list_rankings(results):
-        return _describe_rankings(results, rankings)
-    has_tiles = omits_numbers and not results.varies_attackers
-    parts = split_by_statistic(results)
-    sentences = (_describe_estimates(part, omits_numbers=has_tiles) for part in parts)
-    return " ".join(filter(None, sentences))
+        sentences = [_describe_rankings(results, rankings)]
+    else:
+        has_tiles = omits_numbers and not results.varies_attackers
+        parts = split_by_statistic(results)
+        sentences = [_describe_estimates(part, omits_numbers=has_tiles) for part in parts]
+    return " ".join(filter(None, (*sentences, describe_undecided(results))))
 
 
 def is_table_enough(results: StudyFacts) -> bool:
