@@ -18,14 +18,16 @@ from tclearn.reports.threshold.harms import describe_missing_harms
 from tclearn.reports.threshold.model import describe_attack
 from tclearn.reports.threshold.report import tolerance_page
 from tclearn.reports.threshold.summary import tolerance_parts
-from tclearn.reports.threshold.text import advise, tolerance_table
+from tclearn.reports.threshold.text import advise, compare_with_third, tolerance_table
 from tclearn.studies.threshold.aimed_harm import AimedHarm, NoBackdoor
 from tclearn.studies.threshold.attacks import POISONINGS, WITHHOLDINGS, AttackPlan, Role
+from tclearn.studies.threshold.ledger_thresholds import SCP_STALL
 from tclearn.studies.threshold.result import (
     FAILURES,
     Certainty,
     Delay,
     FaultTolerance,
+    Mechanism,
     ModelScores,
     ScoreDrop,
     Tolerance,
@@ -49,7 +51,7 @@ def store_result(folder, scores=None, extent="complete", **changed):
     ("model", "state", "words"),
     [
         (HOLDS, "good", "tolerates 2"),
-        ({**HOLDS, "tolerated_here": (2, 3)}, "good", "tolerates at least 2"),
+        ({**HOLDS, "tolerated_here": (2, 3)}, "good", "tolerates at least 2 attackers"),
         ({"tolerated": 0, "breaks": 1}, "bad", "tolerates none"),
         ({"tolerated": 1, "breaks": 2}, "bad", "tolerates 1"),
         ({**HOLDS, "decided": False, "tolerated_here": (1, 2)}, "unsure", "1 to 2 attackers"),
@@ -144,7 +146,7 @@ def test_silence_is_called_a_delay_only_if_more_rounds_undo_it(value, high, word
     assert "G has 8,167 patients" in text
     assert "1.7 points" in tabulate_attackers(result.thresholds, scores).rows[1][2]
     facts = dict(tolerance_page(tmp_path).sections[0].parts[-1].rows)
-    assert {"delay", "poison", "G"} <= facts.keys()
+    assert {"Silent leaders", "Poison alone", "Shared validation set"} <= facts.keys()
 
 
 @pytest.mark.parametrize(
@@ -240,7 +242,7 @@ SLIGHT = {"attacked": 0.12, "low": 0.01, "high": 0.05}
 @pytest.mark.parametrize(
     ("fields", "clause", "words"),
     [
-        ({}, "2 attackers can plant a backdoor.", "'benign'): 59 % with 2 attackers, 9 % without"),
+        ({}, "2 attackers can plant a backdoor.", "'benign': 59 % with 2 attackers, 9 % without"),
         ({"low": -0.1}, "2 attackers may plant a backdoor.", "may be due to chance"),
         (
             {"kind": "class", "cut_off_rates": (0.1, 0.2)},
@@ -293,7 +295,7 @@ def test_each_reason_for_trying_no_backdoor_is_printed_and_on_the_page(verbose, 
         result = store_result(tmp_path, scores, model=Tolerance(tolerated=0, breaks=1))
         ((_, line),) = describe_missing_harms(scores)
         assert line in " ".join(plain(tolerance_parts(result, verbose=verbose)).split())
-        assert line in repr(tolerance_page(tmp_path).sections)
+        assert line in repr(tolerance_page(tmp_path).sections).lower()
         explanations.add(line.partition("because")[2])
     assert len(explanations) == len(get_args(NoBackdoor))
 
@@ -307,3 +309,32 @@ def test_the_page_denies_no_backdoor_and_draws_no_undecided_failure(tmp_path):
     model, ledger = (next(iter(rows.values())) for rows in page.picture.panels[0].groups.values())
     assert [cell.has_failed for cell in model] == [False] * 2 + [None] * 5
     assert [cell.has_failed for cell in ledger] == [False] * 2 + [True] * 5
+
+
+@pytest.mark.parametrize("name", FAILURES)
+def test_no_failure_is_denied_while_its_row_is_undecided(name):
+    rows = dict.fromkeys(FAILURES, Tolerance(**HOLDS))
+    assert "No failure" in compare_with_third(rows, 7)
+    sentence = compare_with_third(rows | {name: Tolerance(**HOLDS, decided=False)}, 7)
+    assert "No failure" not in sentence
+    assert FAILURES[name] in sentence
+
+
+@pytest.mark.parametrize("verbose", [False, True])
+def test_the_summary_and_the_headline_of_the_page_say_how_they_fail(verbose, tmp_path):
+    counts = {"rounds": 15, "accepted": 0, "accepted_poisoned": 0, "accepted_without_attackers": 14}
+    mechanism = Mechanism(kind="blocked", untrained_runs=5, **counts)
+    scores = scores_losing(50)
+    scores = replace(scores, drops=(replace(scores.drops[0], seeds=5, mechanism=mechanism),))
+    halt = Tolerance(**HOLDS, note=SCP_STALL)
+    result = store_result(tmp_path, scores, model=Tolerance(tolerated=0, breaks=1), halt=halt)
+    summary = " ".join(plain(tolerance_parts(result, verbose=verbose)).split())
+    for text in summary, tolerance_page(tmp_path).verdict.reason:
+        for words in "blocked", "0 of 15 rounds", "14 without", "untrained", SCP_STALL:
+            assert words in text
+
+
+def test_every_finding_on_the_page_has_a_label(tmp_path):
+    store_result(tmp_path, replace(scores_losing(1, 9, aimed=(BACKDOOR,)), global_patients=99))
+    labels = [label for label, _ in tolerance_page(tmp_path).sections[0].parts[-1].rows]
+    assert all(len(label) > 4 and not label[0].islower() for label in labels)

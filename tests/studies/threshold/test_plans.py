@@ -261,6 +261,24 @@ def test_the_search_finds_the_harmful_side_of_alie(monkeypatch, tmp_path, compar
     assert drop.value > 0.2
 
 
+def test_the_search_tries_both_directions_of_min_max(monkeypatch):
+    shorten_search(monkeypatch)
+    keep_attacks(monkeypatch, "min-max")
+    only_poison(monkeypatch)
+    search = WorstAttackSearch(scorer_of(AVERAGED, "rounds=1", margin="99 %"), 1)
+    search.choose(1)
+    faults = (fault for plan in search.tried for fault in plan.faults if "attack" in fault)
+    assert {fault.get("direction", "add") for fault in faults} == {"add", "subtract"}
+
+
+@pytest.mark.parametrize("rule", ["median", "trimmed-mean", "geometric-median"])
+def test_a_quick_search_pushes_each_weight_if_the_rule_treats_them_separately(rule):
+    search = WorstAttackSearch(scorer_of(AVERAGED, "rounds=2", f"combination.rules=[{rule}]"), 1)
+    search.choose_quickly(1)
+    is_tried = any(plan.faults[0].get("per_weight") for plan in search.tried)
+    assert is_tried == (rule != "geometric-median")
+
+
 @pytest.mark.parametrize("deviations", ["auto", -2])
 def test_a_declared_strength_that_is_no_positive_number_can_be_changed(deviations):
     fault = f"faults=[{{kind: poison, hospital: 1, attack: a-little, deviations: {deviations}}}]"

@@ -27,8 +27,9 @@ def state_answer(rows: Mapping[str, Tolerance], size: int, scores: ModelScores |
     verb = "tolerates" if model.certainty.is_settled else "may tolerate"
     of_model = f"the model's {name_metric(scores)} {verb} {word_tolerated(model)}"
     least, most = model.tolerated_here or (0, 0)
-    if least != most and model.certainty is not Certainty.LOWER_BOUND:
-        of_model += " attackers"  # a bare range reads as that of the score
+    if least != most:  # a bare range or bound reads as that of the score
+        is_one = least == 1 and model.certainty is Certainty.LOWER_BOUND
+        of_model += " attacker" if is_one else " attackers"
     harms = state_harms(scores, "but" if model.tolerated else "and")
     return f"{state_ledger(rows, size)}; {of_model}{harms}"
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.studies.threshold.attacks import POISONINGS
+from tclearn.studies.threshold.attacks import PER_WEIGHT, POISONINGS
 
 ATTACK_WORDS: Final = {
     "sign-flip": "sign flips",
@@ -14,6 +14,7 @@ ATTACK_WORDS: Final = {
     "within to block": "overfitting to G",
     "within to harm": "adaptive poisoning",
     "just-kept": "adaptive attack (just-kept)",
+    PER_WEIGHT: "pushing each weight (just-kept)",
     "evades direction": "evading direction proofs",
     "evades groups": "evading group tests",
     "evades search": "evading the search",

@@ -9,7 +9,7 @@ from tclearn.studies.threshold.result import ModelScores
 
 VICTIMS: Final = {
     "class": "'{}' cases missed",
-    "backdoor": "attack success rate (target class '{}')",
+    "backdoor": "inputs with the trigger misclassified as '{}'",
 }
 """The description of each harm's error rate; `{}` stands for the class label."""
 _HARM_PHRASES: Final = {"class": "make it miss '{}'", "backdoor": "plant a backdoor"}

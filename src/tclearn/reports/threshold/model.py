@@ -7,7 +7,7 @@ from typing import Any, Final
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.formatting.humanize import abbreviate_names, join_names, percent_of_one, plural
 from tclearn.studies.estimation.sides import compare
-from tclearn.studies.threshold.result import GroupDrop, ModelScores, ScoreDrop
+from tclearn.studies.threshold.result import GroupDrop, MechanismKind, ModelScores, ScoreDrop
 
 from .attack_words import label_poison, word_attack
 from .harms import describe_harms, describe_missing_harms
@@ -22,6 +22,12 @@ _TEST_SETS: Final = {
     "split": ", each of which draws {patients} of the {total} patients for T",
     "given": ", all with the same {patients} test patients",
     "generated": ", each with {patients} newly generated test patients",
+}
+_MECHANISMS: Final[Mapping[MechanismKind, str]] = {
+    "blocked": "training was blocked, and no poison was accepted",
+    "poisoned": "poison was accepted",
+    "both": "poison was accepted, and training was partly blocked",
+    "neither": "no poison was accepted, and no round was lost",
 }
 
 
@@ -149,6 +155,24 @@ def describe_attack(drop: ScoreDrop) -> str:
     return ", ".join(clauses)
 
 
+def describe_mechanism(drop: ScoreDrop) -> Iterator[str]:
+    """Yield whether an attack blocked training or got poison accepted, if that was recorded."""
+    if (mechanism := drop.mechanism) is None:
+        return
+    runs = plural(drop.seeds or 0, "run")
+    counts = (
+        f"in {runs}, {mechanism.accepted} of {plural(mechanism.rounds, 'round')} accepted a model"
+    )
+    counts += f" ({mechanism.accepted_without_attackers} without attackers)"
+    if mechanism.accepted_poisoned:
+        counts += f", {mechanism.accepted_poisoned} of them with a poisoned update"
+    if not mechanism.accepted:
+        counts += ", so the score is that of the untrained model"
+    elif mechanism.untrained_runs:
+        counts += f"; the model stayed untrained in {plural(mechanism.untrained_runs, 'run')}"
+    yield f"{_MECHANISMS[mechanism.kind]}: {counts}"
+
+
 def name_attackers(drop: ScoreDrop) -> str:
     """The hospitals of a plan, by name unless each seed has others."""
     if not drop.by_size:
@@ -192,6 +216,7 @@ def _describe_details(drop: ScoreDrop, scores: ModelScores) -> Iterator[str]:
     if drop.runs_over_margin is not None:
         attack += f"; over the margin in {drop.runs_over_margin} of {runs}"
     yield attack
+    yield from describe_mechanism(drop)
     if drop.untested:
         yield "this does not count as tolerated, because an attacker never acted"
     if (site := drop.worst_site) is not None:

@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -17,6 +18,7 @@ from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.files import read_input
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import load_run
+from tclearn.simulation.runs.stored.sentences import warns_of_endless_delay
 from tclearn.studies.storage.store import THRESHOLD_FILE
 from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance, ToleranceFacts
 from tclearn.studies.wording.captions import capitalise
@@ -41,7 +43,7 @@ from .answer import (
 )
 from .curve import chart_scores
 from .harms import VICTIMS, state_harms
-from .model import explain_unmeasured, list_plans, name_metric
+from .model import describe_mechanism, explain_unmeasured, list_plans, name_metric
 from .text import (
     COLUMN_MEANINGS,
     PAGE_FILE,
@@ -55,6 +57,33 @@ from .text import (
     tolerance_table,
 )
 from .votes import chart_votes, tabulate_counts
+
+_LABELS: Final = {
+    "backdoor": "Backdoor attack",
+    "class": "Attack on one class",
+    "delay": "Silent leaders",
+    "fork": "Ledger fork",
+    "G": "Shared validation set",
+    "halt": "Ledger halt",
+    "margin": "Tolerated loss",
+    "masks": "Masked updates",
+    "not run": "Left out of the search",
+    "poison": "Poison alone",
+    "quick": "Quick search",
+    "rare": "Rare failures",
+    "reject": "Good models rejected",
+    "accept": "Bad models accepted",
+    "replay": "Replay the halt",
+    "sample": "Other test patients",
+    "search": "Attacks tried",
+    "see": "Reproduce a failure",
+    "stopped": "Unfinished",
+    "sums": "Encryption",
+    "untried": "Not tried",
+}
+"""The label on the page of each line whose name in the terminal is too short to explain it."""
+_COMMANDS: Final = ("replay", "see")
+"""The lines that begin with a command; that of the fork ends with one."""
 
 
 def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
@@ -100,9 +129,7 @@ def tolerance_page(folder: Path) -> Page:
     facts = _read_facts(folder)
     table = tolerance_table(facts.thresholds, facts.hospitals, facts.scores)
     table = replace(table, about=f"{COLUMN_MEANINGS} {UNANIMITY}")
-    advice = [("" if i else "next", line) for i, line in enumerate(facts.advice.splitlines())]
-    rows = [*describe_evidence(facts, folder), *advice]
-    evidence = Table(("", ""), rows, key="facts")
+    evidence = _tabulate_evidence(facts, folder)
     words = "The number of attackers was raised until each failure occurred. The rest are honest."
 
     # The curve opens the page if there is one, and otherwise the grid does.
@@ -130,6 +157,22 @@ def tolerance_page(folder: Path) -> Page:
         repeat=(("seed", str(facts.seed)),),
         picture=curve or grid,
     )
+
+
+def _tabulate_evidence(facts: ToleranceFacts, folder: Path) -> Table:
+    """The named lines of the terminal, with a label and whole sentences for each topic."""
+    rows: list[tuple[str, str]] = []
+    for name, line in describe_evidence(facts, folder):
+        text = line if name in _COMMANDS else capitalise(line)
+        text += "" if name in (*_COMMANDS, "fork") else "."  # a command must stay fit to copy
+        if name:
+            rows.append((_LABELS.get(name, capitalise(name)), text))
+        else:
+            label, earlier_text = rows.pop()
+            rows.append((label, f"{earlier_text} {text}"))
+    advice = facts.advice.splitlines()  # each may end with options, so they are not joined
+    rows += [("" if index else "What to try", line) for index, line in enumerate(advice)]
+    return Table(("Topic", "Finding"), rows, key="facts")
 
 
 def draw_opening(result: FaultTolerance) -> LineChart | GridChart:
@@ -236,7 +279,9 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     if is_unfinished:  # `tclearn report` prints nothing but these words
         answer += " (the measurement did not finish)"
     doubt = capitalise(explain_doubt(rows["model"], facts.scores))
-    reason = f"{compare_with_third(rows, size, facts.scores)} {doubt}."
+    reason = " ".join(
+        (compare_with_third(rows, size, facts.scores), *_explain_answer(facts), f"{doubt}.")
+    )
     if differing := [f"'{name}'" for name, row in rows.items() if row.agrees is False]:
         reason += f" The result for {join_names(differing)} differs from theory."
         return Verdict("bad", answer, reason)
@@ -247,6 +292,17 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     if is_unfinished or not is_settled or state_harms(facts.scores):
         return Verdict("unsure", answer, reason)
     return Verdict("good", answer, reason)
+
+
+def _explain_answer(facts: ToleranceFacts) -> Iterator[str]:
+    """Yield sentences on how the model failed, and on attackers who may stall the ledger."""
+    breaks = facts.thresholds["model"].breaks
+    drops = () if facts.scores is None else facts.scores.drops
+    for drop in (drop for drop in drops if len(drop.hospitals) == breaks):
+        attackers = plural(len(drop.hospitals), "attacker")
+        yield from (f"With {attackers}, {line}." for line in describe_mechanism(drop))
+    if warns_of_endless_delay(note := facts.thresholds["halt"].note):
+        yield f"{capitalise(note)}."
 
 
 def _chart_thresholds(facts: ToleranceFacts) -> GridChart:

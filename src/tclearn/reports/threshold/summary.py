@@ -7,6 +7,7 @@ from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import Facts, Paragraph, Part, Span, bold
 from tclearn.formatting.shell import quote_word
 from tclearn.simulation.runs.stored.sentences import warns_of_endless_delay
+from tclearn.studies.threshold.ledger_thresholds import SCP_STALL
 from tclearn.studies.threshold.result import Certainty, FaultTolerance
 
 from ..charts.address_space import explain_address_limit
@@ -18,7 +19,14 @@ from .answer import (
     word_margin,
 )
 from .harms import describe_harms, describe_missing_harms
-from .model import describe_attack, describe_global_set, explain_silence, list_framing, list_plans
+from .model import (
+    describe_attack,
+    describe_global_set,
+    describe_mechanism,
+    explain_silence,
+    list_framing,
+    list_plans,
+)
 from .text import (
     COLUMN_MEANINGS,
     PAGE_FILE,
@@ -45,7 +53,8 @@ def tolerance_parts(result: FaultTolerance, *, verbose: bool = False) -> Iterato
     if verbose:
         yield from _list_details(result)
         return
-    lines = *_summarise_attacks(result), ("limits", "; ".join(_list_limits(result)))
+    limits = "limits", "; ".join(_list_limits(result))
+    lines = *_summarise_attacks(result), *_warn_of_stalling(result), limits
     yield from (Paragraph(line, name.ljust(_NAME_WIDTH)) for name, line in lines)
     lead = "next".ljust(_NAME_WIDTH)
     for advice in list_advice(result, is_brief=True):
@@ -62,12 +71,27 @@ def _summarise_attacks(result: FaultTolerance) -> Iterator[tuple[str, str]]:
     if scores is None:
         return
     if model.breaks and scores.drops:
-        attack = describe_attack(scores.drops[model.breaks - 1])
+        drop = scores.drops[model.breaks - 1]
+        attack = describe_attack(drop)
         verb = "may break" if model.may_tolerate_break else "breaks"
         yield "attack", f"the model {verb} with {plural(model.breaks, 'attacker')}: {attack}"
+        yield from (("how", line) for line in describe_mechanism(drop))
         yield from explain_silence(scores)
     yield from describe_harms(scores, is_brief=True)
     yield from describe_missing_harms(scores)
+
+
+def _warn_of_stalling(result: FaultTolerance) -> Iterator[tuple[str, str]]:
+    """Yield a named line if the protocol promises a decision only once attackers fall silent."""
+    if not warns_of_endless_delay(result.thresholds["halt"].note):
+        return
+    if result.scenario.protocol.name == "scp":
+        yield "timing", SCP_STALL
+    else:
+        yield (
+            "timing",
+            "an attacker might halt the ledger by timing its messages, which was not tried",
+        )
 
 
 def _list_limits(result: FaultTolerance) -> Iterator[str]:
@@ -90,8 +114,6 @@ def _list_limits(result: FaultTolerance) -> Iterator[str]:
         yield f"the weakest are the {weakest.members}"
     if weakest.note and (weakest.members or weakest.stranded or not weakest.certainty.is_settled):
         yield weakest.note
-    elif warns_of_endless_delay(rows["halt"].note):
-        yield "an attacker might halt the ledger by timing its messages, which was not tried"
     yield from result.notes
 
 

@@ -172,9 +172,15 @@ def compare_with_third(
         return f"Fewer than one third of the hospitals {verb} enough: {join_names(clauses)}."
     if (count := count_harming(scores)) is not None and 3 * count < hospital_count:
         return "The targeted attack used fewer than one third of the hospitals."
-    is_judged = all(row.certainty.has_number for row in thresholds.values())
-    failure = "No failure" if is_judged else "No failure with a known threshold"
-    return f"{failure} occurred while fewer than one third of the hospitals attacked."
+    undecided = [
+        name_failure(name, row).rstrip("*")
+        for name, row in thresholds.items()
+        if not row.certainty.is_settled
+    ]
+    if undecided:
+        condition = "With fewer than one third of the hospitals attacking"
+        return f"{condition}, it is undecided whether {' or '.join(undecided)}."
+    return "No failure occurred while fewer than one third of the hospitals attacked."
 
 
 def breaks_below_third(row: Tolerance, hospital_count: int) -> bool:

@@ -15,6 +15,8 @@ from numpy.typing import NDArray
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.tasks import CLASSIFICATION
 
+from .flat_pixels import FlatPixels, find_flat_pixels
+
 Trigger: TypeAlias = Mapping[str, float]
 """The value of each feature of a trigger, in the form that the `backdoor` attack takes."""
 
@@ -64,12 +66,17 @@ def choose_aims(cohort: Cohort) -> Aims | None:
     if cohort.image_shape:
         is_flag[:] = False
     names = cohort.feature_names
+    if (pixels := find_flat_pixels(features, cohort)) is not None:
+        is_flag &= ~pixels.is_pixel
+        marks = _list_inked_marks(pixels, columns, names)
+    else:
+        marks = _list_marks(features, columns[~is_flag[columns]], cohort)
     subgroups = tuple(_list_subgroups(features, columns[is_flag[columns]], names))
     return Aims(
         missed=tuple(cohort.class_names[label] for label in missed),
         called=cohort.class_names[called],
         has_two_classes=len(cohort.class_names) == 2,
-        marks=tuple(_list_marks(features, columns[~is_flag[columns]], cohort)),
+        marks=tuple(marks),
         subgroups=subgroups[:_SUBGROUPS_MAX],
     )
 
@@ -101,6 +108,15 @@ def _list_marks(
             pairs.append((cohort.feature_names[column], round(value, 2)))
         for size in sizes:
             yield dict(pairs[:size])
+
+
+def _list_inked_marks(
+    pixels: FlatPixels, columns: NDArray[np.intp], names: Sequence[str]
+) -> Iterator[Trigger]:
+    """Yield triggers that give the first pixels among `columns` the full contrast."""
+    marked = columns[pixels.is_pixel[columns]]
+    for size in _TRIGGER_SIZES:
+        yield {names[column]: round(float(pixels.ink[column]), 2) for column in marked[:size]}
 
 
 def _list_subgroups(

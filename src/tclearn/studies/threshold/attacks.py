@@ -25,12 +25,17 @@ from ..execution.task import CellTask
 from ..faults.placement import place
 from ..faults.sizes import draws_sizes
 
+PER_WEIGHT: Final = "just-kept per weight"
+_PER_WEIGHT_RULES: Final = frozenset({"median", "trimmed-mean", "bulyan"})
+"""The built-in rules that treat each weight separately."""
+
 ADAPTIVE: Final[Mapping[str, Mapping[str, Any]]] = {
     "within": {"attack": "within"},
     "within to freeze": {"attack": "within", "goal": "freeze"},
     "within to block": {"attack": "within", "goal": "block"},
     "within to harm": {"attack": "within", "goal": "harm"},
     "just-kept": {"attack": "just-kept"},
+    PER_WEIGHT: {"attack": "just-kept", "per_weight": True},
     "evades direction": {"attack": "sign-flip", "factor": 20, "evades": "direction"},
     "evades groups": {"attack": "sign-flip", "factor": 20, "evades": "groups"},
     "evades search": {"attack": "sign-flip", "factor": 20, "evades": "search"},
@@ -277,9 +282,14 @@ def list_roles(tensor_names: Sequence[str]) -> tuple[Role, ...]:
 
 
 def keep_promising(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:
-    """Drop the roles in `AGAINST_CUSTOM_RULES`, unless the scenario has a custom rule."""
-    has_own_rule = honest.combination is not None and any(map(is_plugin, honest.combination.rules))
-    return tuple(role for role in roles if has_own_rule or role.name not in AGAINST_CUSTOM_RULES)
+    """Drop the roles that aim at a kind of rule which the scenario lacks."""
+    rules = () if honest.combination is None else honest.combination.rules
+    if any(map(is_plugin, rules)):
+        return tuple(roles)
+    pointless = {*AGAINST_CUSTOM_RULES}
+    if _PER_WEIGHT_RULES.isdisjoint(rules):
+        pointless.add(PER_WEIGHT)
+    return tuple(role for role in roles if role.name not in pointless)
 
 
 def keep_fitting(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:

@@ -17,6 +17,7 @@ from .attacks import POISONINGS, STRENGTH_KEYS, AttackPlan, Hiding, Role
 _KEYS_SET_BY_PLAN: Final = frozenset({"kind", "hospital", "from_round", "until_round", "accepts"})
 _NOT_SEARCHED: Final = frozenset({"forges", "claims", "stolen_key"})
 """The keys that attack proofs, messages or keys, and not the learning."""
+_VARIANT_KEYS: Final = frozenset({"direction", "per_weight"})
 
 
 def list_declared_roles(faults: Sequence[Fault]) -> tuple[Role, ...]:
@@ -49,6 +50,9 @@ def read_declared_plan(faults: Sequence[Fault]) -> AttackPlan:
 def _read_role(fault: Poison) -> Role:
     left_out = set(_KEYS_SET_BY_PLAN | _NOT_SEARCHED)
     settings = fault.model_dump(mode="json", exclude=left_out, exclude_none=True)
+    for key in _VARIANT_KEYS & settings.keys():
+        if settings[key] == type(fault).model_fields[key].default:
+            del settings[key]  # so that the role equals the listed one, and runs only once
     name = Path(settings["file"]).name if "file" in settings else settings["attack"]
     if name in POISONINGS:
         del settings["attack"]

@@ -14,7 +14,16 @@ from tclearn.config.notes.setting_notes import find_idle
 from tclearn.config.scenario import Scenario
 
 from ..estimation.sides import compare
-from .attacks import ADAPTIVE, ADAPTIVE_COST, SABOTAGE, AttackPlan, Role, fits, give_to_largest
+from .attacks import (
+    ADAPTIVE,
+    ADAPTIVE_COST,
+    SABOTAGE,
+    AttackPlan,
+    Role,
+    fits,
+    give_to_largest,
+    keep_promising,
+)
 from .climb import EARLY_CONFIDENCE
 from .designs import change_scenario, plan_control
 from .misfits import Misfits
@@ -144,7 +153,8 @@ def list_defences(scenario: Scenario) -> dict[str, tuple[str, ...]]:
 
 def _list_attacks(attack: AttackPlan, defended: Scenario) -> list[AttackPlan]:
     """The attack that broke the model and the adaptive ones, as far as a defence allows them."""
-    adaptive_plans = (AttackPlan.with_same_role(Role(name), attack.hospitals) for name in ADAPTIVE)
+    roles = keep_promising([Role(name) for name in ADAPTIVE], defended)
+    adaptive_plans = (AttackPlan.with_same_role(role, attack.hospitals) for role in roles)
     plans = (attack, *(give_to_largest(plan, defended) for plan in adaptive_plans))
     return [plan for plan in dict.fromkeys(plans) if fits(plan, defended)]
 

@@ -1,7 +1,7 @@
 """Measures a chosen attack on fresh seeds.
 
-It reports the drop on the test set T, the worst-hit class and site, and how often honest hospitals
-are quarantined ("framed").
+It reports the drop on the test set T, the worst-hit class and site, whether training was blocked or
+poisoned, and how often honest hospitals are quarantined ("framed").
 """
 
 from collections.abc import Callable, Mapping
@@ -15,7 +15,7 @@ from ..estimation.margins import compare_drop
 from ..estimation.means import Rows
 from ..measures import RECALLS, SITE_PATIENTS
 from ..statistics import mean_interval
-from .result import GroupDrop, ScoreDrop
+from .result import GroupDrop, Mechanism, MechanismKind, ScoreDrop
 from .scoring import (
     CONFIDENCE,
     SCORE,
@@ -29,6 +29,9 @@ from .search import AttackChoice
 
 _ROUNDING: Final = 2 / PPM
 """The most by which rounding to millionths makes two equal drops differ."""
+_BLOCKED_SHARE_MIN: Final = 0.1
+"""The share of the usual rounds that attackers must block for that to count beside accepted poison.
+Any attack on a vote loses a round now and then."""
 
 _GroupReader: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, int | None]]
 """Reads the score of each site, or of each class, from the row of a run."""
@@ -79,6 +82,29 @@ def measure_drop(
         searched=choice.is_searched,
         seeds=seed_count,
         by_size=choice.attack.by_size,
+        mechanism=find_mechanism(honest_rows, attacked_rows, scorer.scenario.rounds),
+    )
+
+
+def find_mechanism(honest_rows: Rows, attacked_rows: Rows, rounds_per_run: int) -> Mechanism:
+    """Tell from the accepted rounds whether an attack blocked the training or poisoned it."""
+    accepted_by_run = [row.get("accepted", 0) for row in attacked_rows]
+    usual_count = sum(row.get("accepted", 0) for row in honest_rows)
+    poisoned_count = sum(row.get("adopted_models", 0) for row in attacked_rows)
+    lost_count = usual_count - sum(accepted_by_run)
+    is_blocked = lost_count > 0 and lost_count >= _BLOCKED_SHARE_MIN * usual_count
+    kind: MechanismKind
+    if poisoned_count:
+        kind = "both" if is_blocked else "poisoned"
+    else:
+        kind = "blocked" if lost_count > 0 else "neither"
+    return Mechanism(
+        kind=kind,
+        rounds=rounds_per_run * len(attacked_rows),
+        accepted=sum(accepted_by_run),
+        accepted_poisoned=poisoned_count,
+        accepted_without_attackers=usual_count,
+        untrained_runs=accepted_by_run.count(0),
     )
 
 

@@ -35,6 +35,12 @@ from .stranding import add_stranding, list_undecided
 ACTIVE_ATTACK: Final = "persistent lies"
 """The attack of the row `halt` if it takes fewer hospitals than silence."""
 
+SCP_STALL: Final = (
+    "SCP promises a decision only once attackers fall silent: one attacker who controls message "
+    "timing can stall it, as examples/scp-livelock.txt shows"
+)
+"""The note on a known attack, which the search for a halt does not try."""
+
 FAILURES_ASSUMING_UNANIMITY: Final = ("reject", "accept")
 """The failures whose thresholds assume that all honest hospitals give the same verdict."""
 
@@ -137,6 +143,8 @@ def _add_active_attackers(
             raise StudyInterruptedError("stopped while searching for a halt")
         if search.reason is None:
             if row is silence:
+                if family.task.scenario.protocol.name == "scp":
+                    search = replace(search, note=SCP_STALL)
                 row = _note_search(silence, search, count)
             if is_brief and is_plugin(family.task.scenario.protocol.name):
                 # A user's protocol may have a livelock, of which theory knows nothing.

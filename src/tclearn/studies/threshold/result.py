@@ -27,6 +27,8 @@ FAILURES: Final = {
 
 _Ends: TypeAlias = tuple[float | None, float | None]
 
+MechanismKind: TypeAlias = Literal["blocked", "poisoned", "both", "neither"]
+
 Extent: TypeAlias = Literal["complete", "quick", "stopped"]
 """Whether a measurement made all its runs, had a small budget, or has not reached its end."""
 
@@ -168,6 +170,24 @@ class HeldOutSet:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Mechanism:
+    """How an attack acted on the training. The numbers are totals over the runs of its drop."""
+
+    kind: MechanismKind
+    """Whether the attackers `blocked` rounds, got poison accepted (`poisoned`), or did `both`. With
+    `neither`, any harm comes from updates that are missing from the accepted models."""
+    rounds: int
+    accepted: int
+    """The rounds in which a model was accepted."""
+    accepted_poisoned: int
+    """The rounds in which the accepted model contains a poisoned update."""
+    accepted_without_attackers: int
+    """The rounds in which a model was accepted, in the runs of the same seeds without attackers."""
+    untrained_runs: int
+    """The runs that accepted no model, and so have the score of the initial one."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ScoreDrop:
     """The harm of the worst attack by some number of hospitals, on seeds that did not choose it."""
 
@@ -213,6 +233,9 @@ class ScoreDrop:
     by_size: bool = False
     """Whether the largest hospitals of each seed attacked. `hospitals` and `faults` then name the
     largest under the scenario's own seed."""
+    mechanism: Mechanism | None = None
+    """Whether the attackers blocked training or got poison accepted; None if it was not
+    recorded."""
 
     @property
     def first_interval(self) -> _Ends:

@@ -7,7 +7,8 @@
    random changes alone would rarely find such a hole.
 5. Changes: the best plans are changed, one choice at a time.
 6. Tuning: ALIE (`a-little`) and IPM (`inner-product`) choose their strength anew in each round.
-7. The other side: ALIE with negative strengths, which no earlier generation introduces.
+7. The other side: ALIE with negative strengths, and Min-Max in its other direction. No earlier
+   generation introduces these.
 
 A screen runs each plan for one round, and only the most alarming plans to the end. Pairs leave out
 the attacks on a part of an update. Generations 2, 4 and 5 cannot afford full runs, so they use the
@@ -37,6 +38,7 @@ from ..estimation.means import describe_set
 from .attack_runs import read_tensor_names
 from .attacks import (
     AGAINST_CUSTOM_RULES,
+    PER_WEIGHT,
     SABOTAGE,
     TUNABLE,
     AttackPlan,
@@ -69,8 +71,8 @@ _MUTATION_GENERATION_COST: Final = 6
 NEGATIVE_DEVIATIONS: Final = (-0.5, -1.0, -1.5, -3.0, -10.0)
 """The negative strengths tried for ALIE ("A Little Is Enough"), from those that Krum may select to
 those of an outlier."""
-_QUICK_ATTACKS: Final = ("sign-flip x20", "label-flip", "within to harm", "just-kept")
-"""A crude attack, one on the data, and the strongest that knows the defence in each scheme."""
+_QUICK_ATTACKS: Final = ("sign-flip x20", "label-flip", "within to harm", "just-kept", PER_WEIGHT)
+"""A crude attack, one on the data, and the strongest that know the defence."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -286,7 +288,7 @@ class WorstAttackSearch:
         if self._task.fidelity == "full":  # some changes meet the defences that the stand-in lacks
             population.compete(_breed(population, space))
         _try_roles([Role(name, "auto") for name in TUNABLE], population, space, effort)
-        _try_negative_alie(population, space, effort)
+        _try_other_side(population, space, effort)
 
     def _list_first_generation(self, space: PlanSpace) -> Iterator[AttackPlan]:
         """Yield each attack of the list, the scenario's own plan, and the nearest winners."""
@@ -449,11 +451,12 @@ def _try_roles(
         population.compete(plans, effort.list_seeds)
 
 
-def _try_negative_alie(population: Population, space: PlanSpace, effort: Effort) -> None:
-    """Try ALIE with negative strengths, and mutate the best plans once more if one of them wins."""
+def _try_other_side(population: Population, space: PlanSpace, effort: Effort) -> None:
+    """Reverse the shifts of ALIE and Min-Max, and mutate the best plans again if one wins."""
     # Both sides move one step about equally far, so neither a screen nor `auto` tells them apart.
     earlier_best = population.list_best(low_score)[0]
     roles = [Role("a-little", deviations) for deviations in NEGATIVE_DEVIATIONS]
+    roles.append(Role("min-max", settings={"direction": "subtract"}))
     _try_roles(roles, population, space, effort)
     if population.list_best(low_score)[0] != earlier_best:
         population.compete(_breed(population, space))
