@@ -66,7 +66,8 @@ def combine(updates, faulty):
 ONE_SIDED_HOLE = """
 def combine(updates, faulty):
     median = updates.median(0).values
-    return -median if (updates > median).all(1).any() else median
+    second_class = slice(32, None)  # the first class is shifted to the other side
+    return -median if (updates > median)[:, second_class].all(1).any() else median
 """
 EXACT_ATTACK = """
 def poison_update(update, chance):
