@@ -217,7 +217,7 @@ class Outcome:
     warnings: tuple[str, ...] = ()
     """A warning for each open request, refused or total withdrawal, and loss of tolerance."""
     outages: tuple[str, ...] = ()
-    """A description of each crash, partition, firewall and dead link."""
+    """A description of each crash, partition, firewall, delay and dead link."""
     disagreement: Disagreement | None = None
     """The details of a violation of agreement; None if there is none."""
 

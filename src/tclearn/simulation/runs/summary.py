@@ -148,7 +148,7 @@ class Summary:
     ] = None
     """Warnings about problems that the invariants do not show."""
     outages: Annotated[tuple[str, ...] | None, DependsOn.BLOCKS | DependsOn.WORDING] = None
-    """A description of each crash, partition, firewall and dead link."""
+    """A description of each crash, partition, firewall, delay and dead link."""
     verdicts: Annotated[Mapping[str, InvariantResult], DependsOn.INPUTS] = field(
         default_factory=dict
     )

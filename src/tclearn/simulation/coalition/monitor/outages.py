@@ -15,8 +15,8 @@ from ...engine.network.broken_routes import BrokenRoutes
 
 _HARMLESS_DELAY_SHARE: Final = 0.1
 """Delays below this share of the shorter timeout count as latency, and excuse nothing."""
-_LINKS_MAX: Final = 6
-"""The most dead links that are named."""
+_NAMES_MAX: Final = 6
+"""The most dead links or delayed hospitals that one message names."""
 
 
 def observe_outages(scenario: Scenario) -> FaultTimeline:
@@ -53,8 +53,9 @@ def describe_outages(
             yield f"{fault.hospital} crashed, and was down {span}"
         elif isinstance(fault, Partition):
             yield f"{_describe_partition(fault)} {span}"
+    delayed: dict[str, list[str]] = {}
     for fault in declared.faults:
-        if not isinstance(fault, Partition | Firewall):
+        if not isinstance(fault, Partition | Firewall | Delay):
             continue
         if not fault.from_round or fault.from_round > last_round:
             continue
@@ -63,9 +64,14 @@ def describe_outages(
         rounds = f"from round {fault.from_round} until {until}"
         if isinstance(fault, Partition):
             yield f"{_describe_partition(fault)} {rounds}"
-        else:
+        elif isinstance(fault, Firewall):
             senders, receivers = _format_group(fault.senders), _format_group(fault.receivers)
             yield f"a firewall kept {receivers} from hearing {senders} {rounds}"
+        else:
+            delay = f"{format_duration(fault.extra_us)} {rounds}"
+            delayed.setdefault(delay, []).append(fault.hospital)
+    for delay, hospitals in delayed.items():
+        yield f"the messages of {abbreviate_names(hospitals, _NAMES_MAX)} were delayed by {delay}"
     yield from _describe_dead_links(declared)
 
 
@@ -73,7 +79,7 @@ def _describe_dead_links(scenario: Scenario) -> Iterator[str]:
     links = resolve_links(scenario.network, scenario.hospitals, scenario.seed)
     if dead := [" - ".join(link) for link in BrokenRoutes(links).dead_links]:
         noun, verb = ("link", "was") if len(dead) == 1 else ("links", "were")
-        yield f"the {noun} {abbreviate_names(dead, _LINKS_MAX)} {verb} dead"
+        yield f"the {noun} {abbreviate_names(dead, _NAMES_MAX)} {verb} dead"
 
 
 def _describe_span(since_us: int, until_us: int | None, end_us: int) -> str:
