@@ -38,12 +38,12 @@ class Preparation:
     """Whether columns are brought to mean 0 and deviation 1; else they stay as measured."""
     normalise: Normalisation | None = None
     """How images are scaled; None for the default of their data set."""
-    category_deviation: float = 0.0
-    """The smallest deviation by which the feature of a category is divided."""
     pools_rare: bool = True
     """Whether the rare categories of a column share one feature, which names none of them."""
     counts_training_sets: bool = True
     """Whether the hospitals' patients count towards the size of a category, besides those of G."""
+    category_deviation: float = 0.0
+    """The smallest deviation by which the feature of a category is divided."""
 
     def __post_init__(self) -> None:
         if self.fit == "federated" and self.impute == "median":
