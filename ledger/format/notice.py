@@ -34,7 +34,8 @@ class Misconduct(StrEnum):
     OPENING = "opening"
     """A masked update is not the one whose norm was proven."""
     CLAIM = "claim"
-    """A false claim about a mask was signed, to cover for an author that masked another update."""
+    """In the dispute over a masked sum, a member signed a false checksum of a mask that it shares
+    with another. An accomplice does that to cover for an author whose masked update is wrong."""
     ROWS = "rows"
     """An update was signed as if from more rows than its author has committed to."""
     SUM = "sum"

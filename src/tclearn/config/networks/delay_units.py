@@ -57,8 +57,10 @@ def _find_unit(text: str) -> str | None:
     if phrase := _IN_UNIT.search(text):
         return units.time_unit(phrase[1])
     name, word = units.split_unit(text)
-    is_place = word in ("US", "H") and not name.isupper()
-    if is_place or fold_text(word or name) in _QUALIFIERS:
+    # In `latency to US` or `site H`, the last word is a place, and not microseconds or hours. Only
+    # in a heading that is all in capitals, such as `RTT_US`, is it the unit.
+    names_place = word in ("US", "H") and not name.isupper()
+    if names_place or fold_text(word or name) in _QUALIFIERS:
         return None
     return units.time_unit(word or name)
 

@@ -161,7 +161,11 @@ def _write_frame(frame: pd.DataFrame, place: Path) -> Path:
 
 
 def _declare_types(frame: pd.DataFrame, section: dict[str, Any], data: DataSection) -> pd.DataFrame:
-    """Add the categories and missing values of a frame to a section, of which `data` is the value.
+    """Declare in a scenario which columns of a frame are categories, and which values are missing.
+
+    Args:
+        section: The scenario's `data` section as a mapping of YAML keys; it is changed in place.
+        data: The same section after validation, from which the user's own declarations are read.
 
     Returns:
         The frame, with seconds for durations, and text for the floats whose point could be taken
