@@ -18,7 +18,6 @@ import warnings
 from contextlib import chdir
 from fnmatch import fnmatchcase
 from functools import cache
-from importlib import import_module
 from pathlib import Path
 
 import pandas as pd
@@ -40,7 +39,7 @@ from tclearn.loading.scenario import load
 from tclearn.old_names.table import new_name
 from tclearn.studies.definition.plan import plan
 from tests.releases import probe
-from tests.releases.record import HERE, REFUSED, list_exports, public_imports, write_inputs
+from tests.releases.record import HERE, REFUSED, write_inputs
 from tests.support import study_files
 from tests.support.campaign import CAMPAIGN, list_batches, thinned
 from tests.support.places import ROOT
@@ -374,19 +373,40 @@ def test_the_figures_of_the_early_releases_are_still_written(written_today):
     assert {each for each in lines if not each.startswith("#")} - names == set()
 
 
-def test_the_exported_names_of_the_early_releases_keep_their_arguments():
-    lines = (HERE / "early_exports.txt").read_text("utf-8").splitlines()
-    then = {line for line in lines if not line.startswith("#")}
-    imports = [line.split()[1] for line in then if line.startswith("import ")]
-    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        assert then - set(probe.python_names(imports)) == set()
+def read_details(early_file):
+    """The lines of a file for the early releases, and those of each later release's record."""
+    yield (HERE / early_file).read_text("utf-8").splitlines()
+    for record in HERE.glob("*/details.txt.xz"):
+        yield lzma.decompress(record.read_bytes()).decode().splitlines()
 
 
-def test_the_next_record_lists_the_names_of_every_all():
-    exports = set(list_exports(ROOT))
-    for module in "tclearn", "tclearn.config.faults", "tclearn.crypto.channel":
-        assert {f"{module}:{name}" for name in import_module(module).__all__} <= exports
-    assert exports <= set(public_imports(ROOT))
+def read_orders(lines):
+    """The columns of each table, from the lines of `probe.column_orders`."""
+    orders = (line.split(" ", 2) for line in lines if line.startswith("order "))
+    return {place: columns.split(",") for _, place, columns in orders}
+
+
+def test_the_columns_of_a_release_are_a_prefix_of_todays(written_today):
+    with (
+        chdir(written_today[0]),
+        warnings.catch_warnings(action="ignore", category=DeprecationWarning),
+    ):
+        today = read_orders(probe.column_orders())
+    for then in map(read_orders, read_details("early_columns.txt")):
+        assert {place: today[place][: len(columns)] for place, columns in then.items()} == then
+
+
+def test_the_names_in_every_all_of_a_release_keep_their_arguments():
+    for lines in read_details("early_exports.txt"):
+        then = {line for line in lines if line.startswith(("import ", "argument "))}
+        imports = [line.split()[1] for line in then if line.startswith("import ")]
+        with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+            assert then - set(probe.signatures(imports)) == set()
+
+
+def test_the_next_record_has_the_exports_of_every_package():
+    expected = "tclearn:run", "tclearn.config.faults:Crash", "tclearn.crypto.channel:Channel"
+    assert {f"import {name}" for name in expected} <= set(probe.signatures(probe.list_exports()))
 
 
 @pytest.mark.campaign

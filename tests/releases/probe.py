@@ -8,11 +8,12 @@ use the same functions on today's program. A public name is one line of text, su
 import csv
 import inspect
 import json
+import os
 import re
 import shutil
 import sys
 import tomllib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import redirect_stdout
 from enum import Enum
 from importlib import import_module
@@ -94,16 +95,54 @@ def stored_names() -> Iterator[str]:
             yield from (f"json {place} {key}" for key, _ in _leaves(json.loads(path.read_bytes())))
 
 
-def python_names(imports: list[str]) -> Iterator[str]:
-    """Importable names (``module:name``), their arguments, and attributes of what they load."""
+def column_orders() -> Iterator[str]:
+    """The columns of each CSV file and data frame in their order, as ``order PLACE a,b,c``."""
+    files = [*Path().glob("history.*"), *Path("out/full").glob("*")]
+    files += [path for folder in ("runs", "studies") for path in Path(folder).glob("*/**/*")]
+    for path in files:
+        if path.suffix == ".csv" and "inputs" not in path.parts:
+            yield f"order {path.as_posix()} {path.read_text('utf-8').splitlines()[0]}"
+    for function, folder in _FRAMES:
+        result = resolve_name(f"tclearn:{function}")(folder)
+        for attribute in (each for each in dir(result) if not each.startswith("_")):
+            if columns := ",".join(map(str, getattr(getattr(result, attribute), "columns", ()))):
+                yield f"order {function}({folder}).{attribute} {columns}"
+
+
+_FRAMES = [
+    ("load_run", "runs/fedavg"),
+    *(("load_study", folder) for folder in ("studies/thresholds", "studies/scores", "out/full")),
+]
+"""The results whose data frames are recorded: a run, and a study of each fidelity."""
+
+
+def list_exports() -> Iterator[str]:
+    """The names in every `__all__` of the program, as ``module:name``."""
+    # The core packages are symbolic links in a checkout.
+    for folder, _, files in os.walk(_ORIGIN.parent, followlinks=True):
+        for path in (Path(folder, file) for file in files if file.endswith(".py")):
+            if re.search(r"^__all__\b", path.read_text("utf-8"), re.MULTILINE):
+                steps = path.relative_to(_ORIGIN.parents[1]).with_suffix("").parts
+                module = ".".join(steps).removesuffix(".__init__")
+                yield from (f"{module}:{name}" for name in import_module(module).__all__)
+
+
+def signatures(imports: Iterable[str]) -> Iterator[str]:
+    """Importable names (``module:name``), and their arguments."""
     for each in imports:
         value = resolve_name(each)
         yield f"import {each}"
         is_error = isinstance(value, type) and issubclass(value, Exception)
         if callable(value) and not is_error and not isinstance(value, NewType):
             yield from _arguments(each, value)
+
+
+def python_names(imports: list[str]) -> Iterator[str]:
+    """Importable names (``module:name``), their arguments, and attributes of what they load."""
+    yield from signatures(imports)
+    for each in imports:
         if folder := _OPENS.get(each.partition(":")[2]):
-            yield from _attributes(f"{each}()", value(folder))
+            yield from _attributes(f"{each}()", resolve_name(each)(folder))
 
 
 _OPENS = {"load_run": "runs/fedavg", "audit": "runs/fedavg", "load_study": "studies/thresholds"}
@@ -227,7 +266,8 @@ def main() -> None:
     lines = [line.format(run=run) for run in runs for line in groups["read_each"]]
     seen["read"] = {line: session.run(line) for line in (*lines, *groups["read"])}
     seen["other"] = {line: {"status": session.run(line)["status"]} for line in groups["other"]}
-    Path(result).write_text(json.dumps([seen, sorted(names | session.names)]), "utf-8")
+    details = sorted({*signatures(list_exports()), *column_orders()})
+    Path(result).write_text(json.dumps([seen, sorted(names | session.names), details]), "utf-8")
 
 
 if __name__ == "__main__":

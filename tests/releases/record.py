@@ -3,11 +3,12 @@
     python -m tests.releases.record COMMIT     writes tests/releases/COMMIT/
     python -m tests.releases.record --release  records HEAD, commits the record, and tags it
 
-A record has three files:
+A record has four files:
 
     files.tar.xz     runs, studies and other files that the commit wrote; its library and vectors
     commands.jsonl   the commands of commands.toml, with the statuses and verdicts that it gave
     public.txt       its public names, one per line
+    details.txt.xz   the names in every `__all__` with their arguments, and the order of columns
 
 The commit runs with the libraries of this environment; 3c210e3 also needs scikit-learn and plotly.
 """
@@ -15,6 +16,7 @@ The commit runs with the libraries of this environment; 3c210e3 also needs sciki
 import argparse
 import ast
 import json
+import lzma
 import os
 import random
 import re
@@ -23,7 +25,6 @@ import subprocess
 import sys
 import tarfile
 import tomllib
-from collections.abc import Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory, gettempdir
 
@@ -40,8 +41,6 @@ RECORD_BYTES_MAX = 3_000_000
 IMPORT = re.compile(
     r"from ((?:tclearn|scenarios|ledger|fl|crypto|consensus)\b[\w.]*) import (\([^)]*\)|[\w, ]+)"
 )
-EXPORTS = re.compile(r"^__all__ = (\[.*?\])", re.DOTALL | re.MULTILINE)
-CORE_PACKAGES = ("consensus", "crypto", "fl", "ledger")
 
 
 def write_inputs(folder: Path, checkout: Path) -> None:
@@ -59,7 +58,7 @@ def write_inputs(folder: Path, checkout: Path) -> None:
 
 
 def public_imports(checkout: Path) -> list[str]:
-    """What any module lists in `__all__`, and what README, docs, notebooks and examples import."""
+    """What `tclearn` exports, and what README, docs, notebooks and examples import."""
     found = set()
     for path in (
         checkout / "README.md",
@@ -70,26 +69,19 @@ def public_imports(checkout: Path) -> list[str]:
         if path.suffix in (".md", ".py", ".ipynb") and not is_tool:
             for module, names in IMPORT.findall(path.read_text("utf-8")):
                 found |= {f"{module}:{name}" for name in re.findall(r"(?:^|[(,])\s*(\w+)", names)}
-    return sorted(found.union(list_exports(checkout)))
-
-
-def list_exports(checkout: Path) -> Iterator[str]:
-    """Yield the names in every `__all__` of a checkout, as ``module:name``."""
-    source = checkout / "src" if (checkout / "src").is_dir() else checkout
-    # `rglob` skips the symbolic links to the core packages, so those are searched at the root.
-    roots = [(source / "tclearn", "tclearn")]
-    if source != checkout:
-        roots += [(checkout / package, f"tclearn.{package}") for package in CORE_PACKAGES]
-    for root, package in roots:
-        for path in root.rglob("*.py"):
-            module = ".".join((package, *path.relative_to(root).with_suffix("").parts))
-            for listed in EXPORTS.findall(path.read_text("utf-8")):
-                for name in ast.literal_eval(listed):
-                    yield f"{module.removesuffix('.__init__')}:{name}"
+    for path in (
+        *checkout.glob("tclearn.py"),
+        *checkout.glob("tclearn/*.py"),
+        *checkout.glob("src/tclearn/*.py"),
+    ):
+        module = "tclearn" if path.stem in ("tclearn", "__init__") else f"tclearn.{path.stem}"
+        for listed in re.findall(r"__all__ = (\[.*?\])", path.read_text("utf-8"), re.DOTALL):
+            found |= {f"{module}:{name}" for name in ast.literal_eval(listed)}
+    return sorted(found)
 
 
 def record(commit: str, target: Path) -> list[str]:
-    """Check out a commit, run the commands with it, and write the three files.
+    """Check out a commit, run the commands with it, and write the files of its record.
 
     Returns the commands that the commit refused, which the record leaves out.
     """
@@ -111,7 +103,7 @@ def record(commit: str, target: Path) -> list[str]:
             shutil.copytree(checkout / "scenarios", stored / "library/scenarios", ignore=folders)
             shutil.copytree(checkout / "scenarios/studies", stored / "library/studies")
         shutil.copy(checkout / "tests" / "vectors" / "format.json", stored)
-        seen, names = json.loads(result.read_bytes())
+        seen, names, details = json.loads(result.read_bytes())
         target.mkdir(exist_ok=True)
         with tarfile.open(target / "files.tar.xz", "w:xz", preset=9) as archive:
             archive.add(stored, ".", filter=_anonymous)
@@ -123,6 +115,7 @@ def record(commit: str, target: Path) -> list[str]:
     ]
     (target / "commands.jsonl").write_text("\n".join(lines) + "\n", "utf-8")
     (target / "public.txt").write_text("\n".join(names) + "\n", "utf-8")
+    (target / "details.txt.xz").write_bytes(lzma.compress("\n".join(details).encode()))
     return [
         command
         for outcomes in seen.values()
