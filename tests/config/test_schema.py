@@ -169,6 +169,13 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         ),
     ),
     (
+        {"protocol": {"quorum_sets": "nodes.json"}},
+        (
+            "protocol.quorum_sets: expected a mapping of keys to values, found 'nodes.json'"
+            "; to simulate a file's network, convert it: tclearn quorums FILE --scenario OUT"
+        ),
+    ),
+    (
         {"protocol": "majority"},
         (
             "protocol: expected a mapping of keys to values, found 'majority'"

@@ -62,6 +62,7 @@ _RARELY_OF_FAULTS: Final = frozenset(
 )
 """Keys that some fault has, but that more likely mean something else on an axis."""
 
+_QUORUM_FILE_SUFFIXES: Final = (".json", ".yaml", ".yml", ".cfg")
 _EXAMPLE: Final = "write a line such as"
 
 
@@ -160,6 +161,8 @@ def advise_on_section(path: Path, value: object, grammar: JsonSchema) -> str:
         return "; give one fault; 'accepts: true' lets poisoners also vote for their models"
     if path[-2:-1] == ("quorum_sets",) and isinstance(value, list):
         return f"; {SLICES_ADVICE}"
+    if path[-1:] == ("quorum_sets",) and str(value).lower().endswith(_QUORUM_FILE_SUFFIXES):
+        return "; to simulate a file's network, convert it: tclearn quorums FILE --scenario OUT"
     if _is_study(grammar) and path[0] in STUDY_EXAMPLES:
         return f"; {_EXAMPLE} {path[0]}: {STUDY_EXAMPLES[str(path[0])]}"
     if explanation := explain(str(path[-1]), str(value)):
