@@ -8,7 +8,7 @@ use).
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Annotated, Final
+from typing import Annotated, Final, Protocol
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -79,6 +79,23 @@ class FirstBlocks:
 def rounded_count(count: int) -> int:
     """Round a count up to a multiple of `COUNT_STEP`, so that the ledger hides the exact one."""
     return -(-count // COUNT_STEP) * COUNT_STEP
+
+
+class RecordKeeping(Protocol):
+    """The settings of a run, such as its scenario or its training plan."""
+
+    @property
+    def keeps_blocks(self) -> bool:
+        """Whether records arrive or are withdrawn during the run."""
+
+
+def disclosed_row_count(count: int, settings: RecordKeeping) -> int:
+    """A number of rows as a run may disclose it, in the ledger or anywhere else.
+
+    If records arrive or are withdrawn, it is rounded, because the change of an exact count would
+    reveal single patients.
+    """
+    return rounded_count(count) if settings.keeps_blocks else count
 
 
 def salted_root(records: Iterable[tuple[Digest, str]], salts: bytes) -> Digest:

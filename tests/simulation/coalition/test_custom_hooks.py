@@ -4,16 +4,21 @@ import json
 
 import pytest
 import torch
-from safetensors.torch import load_file
+from safetensors.torch import load, load_file
 
 from tclearn.config.errors import DataMismatchError, ScenarioError
 from tclearn.fl.models.model import as_tensors
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.loading.scenario import parse
+from tclearn.reports.chain.blocks import read_blocks
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.runs.measurements.deciding_settings import describe_equal_weights
 from tclearn.simulation.runs.writing.running import run
+from tests.support.documents import write_files
 from tests.support.own_code import allowed, written
+from tests.support.places import ROOT
 from tests.support.program import called
 
 pytestmark = pytest.mark.slow
@@ -154,6 +159,53 @@ def test_a_setting_named_chance_stays_the_users_own(scenario, capsys):
     for arguments, seen in (({}, "0.5"), ({"chance": 0.25}, "0.25")):
         learned(scenario(code, faults=[poison(2, arguments=arguments)]))
         assert set(capsys.readouterr().out.split()) == {seen}
+
+
+SKEWED = {"partition": "quantity", "alpha": 0.3}
+
+
+def test_the_fedavgm_of_the_guide_without_momentum_is_fedavg(scenario, tmp_path):
+    write_files(ROOT / "docs" / "extending.md", tmp_path)
+    keys = {"data": SKEWED, "validation": "none"}
+    rule = {"rules": ["fedavgm.py"], "declared_faulty": 0, "arguments": {"beta": 0}}
+    plain, weighted, equal = (
+        scenario("", **keys, combination=combination)
+        for combination in ("none", rule, {"rules": ["mean"]})
+    )
+
+    def flatten(each):
+        tensors = load(learned(each).model)
+        return torch.cat([tensors[name].flatten() for name in sorted(load(learned(plain).model))])
+
+    assert torch.allclose(flatten(weighted), flatten(plain), atol=1e-6)
+    assert not torch.allclose(flatten(equal), flatten(plain), atol=1e-3)
+    cohort = bootstrap(plain).cohort
+    assert describe_equal_weights(equal, cohort)
+    assert not describe_equal_weights(weighted, cohort)
+
+
+KEEPS_COUNTS = """
+def combine(updates, faulty, round):
+    round.state["counts"] = round.row_counts
+    return updates.mean(0)
+"""
+
+
+@pytest.mark.parametrize("arrivals", [{}, {"arrivals": {"rounds_per_year": 1, "first": "30 %"}}])
+def test_a_rule_gets_the_row_counts_of_the_ledger(scenario, tmp_path, arrivals):
+    data = {"source": "low-dose", "partition": "quantity", "alpha": 5, **arrivals}
+    keys = {"data": data, "validation": "none", "combination": {"rules": ["mine.py"]}}
+    run(scenario(KEEPS_COUNTS, **keys), tmp_path / "run")
+    bodies = [each.block.core.body for each in read_blocks(tmp_path / "run/ledger/hospital-1")]
+    *_, last = (body for body in bodies if isinstance(body, ModelCandidate))
+    stated = [entry.sample_count for entry in last.updates]
+    (counts,) = (
+        tensor
+        for name, tensor in load(learned(scenario(KEEPS_COUNTS, **keys)).model).items()
+        if name.endswith("counts")
+    )
+    assert counts.tolist() == stated
+    assert all(count % 10 == 0 for count in stated) == bool(arrivals)
 
 
 READS_G = """

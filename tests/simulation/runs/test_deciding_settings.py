@@ -211,3 +211,8 @@ def test_a_study_of_scores_names_the_cells_that_validation_decided(tmp_path, of,
     notes = run_notes(tmp_path, ATTACK, VOTE, "faulty.count=[0, 2]", f"question.of={of}")
     places = [note.partition(" with ")[2] for note in notes if "Validation" in note]
     assert places == ["2 faulty hospitals"] * count
+
+
+@pytest.mark.parametrize(("alpha", "is_named"), [(0.01, True), (5, False)])
+def test_a_dirichlet_split_that_tops_up_many_hospitals_is_named(alpha, is_named):
+    assert (Deciding.TOP_UP in find("data.partition=dirichlet", f"data.alpha={alpha}")) == is_named

@@ -21,6 +21,7 @@ _WORDS: Final = {
     Deciding.POISONERS: "poisoners outnumber combination.declared_faulty",
     Deciding.WEIGHTS: "hospitals of very different sizes get equal weights",
     Deciding.REJECTIONS: "validation rejected most models",
+    Deciding.TOP_UP: "many hospitals were topped up to ten patients, which reduces the skew",
 }
 
 
@@ -34,7 +35,7 @@ class DecidingNotes:
         """Record the runs of a cell."""
         measure = find_measure(cell.question.of)
         for finding, cell_ids in self._cell_ids.items():
-            # Weights and rejections distort scores; a wrong f also changes whom a rule drops.
+            # The other settings distort scores; a wrong f also changes whom a rule drops.
             is_affected = measure.learning if finding is Deciding.POISONERS else measure.measured_on
             count = sum(finding in row.get(DECIDING, ()) for row in rows)
             if is_affected and count and 2 * count >= len(rows):

@@ -9,16 +9,21 @@ from typing import Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
+from tclearn.fl.data.partition import SAMPLES_MIN
+from tclearn.fl.privacy.dp import number_patients
 from tclearn.formatting.humanize import plural
-from tclearn.ledger.format.data_blocks import rounded_count
+from tclearn.ledger.format.data_blocks import disclosed_row_count
 
 from ...coalition.learning.training.update_log import UpdateOutcome
 from ...coalition.outcome import Outcome
 from ..stored.deciding import Deciding, count_excess_poisoners
+from ..summary_parts.weights import find_weights
 from .rejected_rounds import count_candidates, is_voted_down
 
 _EFFECTIVE_SHARE_MIN: Final = 0.5
 """Hospitals differ much in size if equal weights make use of less than this share of their rows."""
+_TOPPED_UP_SHARE_MAX: Final = 0.25
+"""The share of topped-up hospitals above which a partition is much less skewed than its alpha."""
 
 
 def find_deciding_settings(
@@ -29,6 +34,7 @@ def find_deciding_settings(
         Deciding.POISONERS: _describe_poisoners(scenario, outcome),
         Deciding.WEIGHTS: describe_equal_weights(scenario, cohort),
         Deciding.REJECTIONS: _describe_rejections(scenario, outcome),
+        Deciding.TOP_UP: _describe_top_up(scenario, cohort),
     }
     return {finding: message for finding, message in messages.items() if message}
 
@@ -46,16 +52,32 @@ def _describe_poisoners(scenario: Scenario, outcome: Outcome) -> str:
 
 def describe_equal_weights(scenario: Scenario, cohort: Cohort) -> str:
     """Say if a defence gives equal weights to hospitals of very different sizes; else empty."""
-    if scenario.training.scheme != "fedavg" or scenario.equalising_section is None:
+    if find_weights(scenario) != "equal":
         return ""
     # An equally weighted mean is as noisy as if every hospital had the harmonic mean of the sizes.
     sizes = [len(share.train) for share in cohort.shares]
     if harmonic_mean(sizes) >= _EFFECTIVE_SHARE_MIN * fmean(sizes):
         return ""
-    if scenario.keeps_blocks:  # exact sizes would reveal arrivals and withdrawals
-        sizes = list(map(rounded_count, sizes))
+    sizes = [disclosed_row_count(size, scenario) for size in sizes]
     rows = f"{min(sizes):,} to {max(sizes):,} rows"
     return f"'{scenario.equalising_section}' gives equal weights to hospitals of {rows}"
+
+
+def _describe_top_up(scenario: Scenario, cohort: Cohort) -> str:
+    """Say if `dirichlet` left many hospitals at the minimum size, to which it fills them up."""
+    if scenario.data.partition != "dirichlet" or scenario.keeps_blocks:
+        return ""  # if records arrive or are withdrawn, exact sizes must not be disclosed
+    sizes = [
+        sum(len(set(number_patients(part).tolist())) for part in (share.train, share.local))
+        for share in cohort.shares
+    ]
+    count = sizes.count(SAMPLES_MIN)
+    if count <= _TOPPED_UP_SHARE_MAX * len(sizes):
+        return ""
+    return (
+        f"{count} of {len(sizes)} hospitals have only {SAMPLES_MIN} patients; 'dirichlet' tops a "
+        "hospital up to that minimum with random patients of the largest, which reduces the skew"
+    )
 
 
 def _describe_rejections(scenario: Scenario, outcome: Outcome) -> str:

@@ -20,6 +20,8 @@ class Deciding(StrEnum):
     """A defence gives equal weights to hospitals of very different sizes."""
     REJECTIONS = "rejections"
     """The checks of `validation` reject most models."""
+    TOP_UP = "top-up"
+    """Many hospitals of a `dirichlet` partition were filled up with patients of other hospitals."""
 
 
 def count_excess_poisoners(scenario: Scenario, poisoned_slots: Iterable[int]) -> int:

@@ -20,7 +20,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.data.dataset import concatenate_samples
 from tclearn.fl.precision import round_to_grid
 from tclearn.fl.validation.validate import AcceptanceThreshold, longest_step, min_global_score
-from tclearn.ledger.format.data_blocks import rounded_count
+from tclearn.ledger.format.data_blocks import disclosed_row_count
 
 from ...workers import Pending
 from ..combination.building import ModelBuilder
@@ -153,9 +153,7 @@ class JointAttack:
     def _claim_rows(self, instance: str) -> int:
         """The number of rows that an instance will claim for its update."""
         job = self.jobs[instance]
-        count = len(job.samples)
-        if self.voters.records is not None:
-            count = rounded_count(count)
+        count = disclosed_row_count(len(job.samples), self.plan)
         return overstate(count, job.poisonings_in(self.round_number))
 
     def _pool_records(self) -> Samples:

@@ -44,6 +44,8 @@ class RuleRound(PublicRound):
 
     authors: tuple[str, ...]
     """The author of each row; empty after a `mix` that changes the number of rows."""
+    row_counts: torch.Tensor
+    """The number of training rows that each of `authors` states in the ledger, float32[n]."""
     seed: int
     """A number below 2³² for this round. Every hospital knows it."""
     is_retry: bool
@@ -144,6 +146,7 @@ def _make_round(inputs: RuleInputs, report: Callable[[Any], None]) -> RuleRound 
         number=facts.number,
         step_limit=math.inf,
         authors=inputs.authors,
+        row_counts=torch.tensor(inputs.row_counts, dtype=torch.float32),
         seed=facts.seed,
         is_retry=facts.is_retry,
         state=inputs.state,

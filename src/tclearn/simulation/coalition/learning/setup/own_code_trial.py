@@ -4,7 +4,7 @@ Otherwise honest hospitals would reject each other's candidates, and audits woul
 These tests show faults, not their absence. Stored runs are not tested, so that they always open.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -19,6 +19,7 @@ from tclearn.config.schema.models import ModuleModel
 from tclearn.config.user_code.plugin_children import importable_by_children
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.config.user_code.plugins import Plugin, PluginError, load_plugin
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.aggregation.chain import RuleInputs, run_chain
 from tclearn.fl.aggregation.tolerance import list_tolerances
 from tclearn.fl.data import Cohort, Samples
@@ -34,6 +35,7 @@ from tclearn.fl.models.model import (
 from tclearn.fl.models.plain_trial import change_weights, find_fault
 from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.loop_memory import NO_HOSPITAL, LoopMemory, LoopState
+from tclearn.ledger.format.data_blocks import disclosed_row_count
 
 from ..architecture import take_trial_rows
 from ..combination.own_rules import check_round_is_third, load_rule
@@ -78,9 +80,13 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
             warnings.append(_try_loop(loop, scenario, plan, cohort))
         if scenario.combination is not None:
             combination = scenario.combination
+            row_counts = {
+                hospital: disclosed_row_count(len(share.train), scenario)
+                for hospital, share in zip(scenario.hospitals, cohort.shares, strict=True)
+            }
             for place, name in enumerate(combination.rules):
                 if is_plugin(name):
-                    warnings.append(_try_rule(place, combination, plan, scenario.hospitals))
+                    warnings.append(_try_rule(place, combination, plan, row_counts))
         for name in filter(is_plugin, scenario.validation.checks):
             _try_check(name, model, cohort.shares[0].local)
     return "\n".join(filter(None, warnings)) or None
@@ -143,7 +149,7 @@ def _are_same(one: _Trained, other: _Trained) -> bool:
 
 
 def _try_rule(
-    place: int, section: CombinationSection, plan: TrainingPlan, authors: Sequence[str]
+    place: int, section: CombinationSection, plan: TrainingPlan, row_counts: Mapping[NodeId, int]
 ) -> str | None:
     """Try one rule of a chain; return a warning if it leaves a later one too few rows."""
     name, *later_rules = section.rules[place:]
@@ -152,8 +158,13 @@ def _try_rule(
     check_round_is_third(plugin)
     base_file = to_bytes({**initial_weights(plan.model, 0), **zero_moments(plan.model)})
     facts = plan.round_facts(base_file, 1, retry=False)
+    authors = tuple(sorted(row_counts))
     inputs = RuleInputs(
-        section.declared_faulty, section.arguments, facts=facts, authors=tuple(sorted(authors))
+        section.declared_faulty,
+        section.arguments,
+        facts=facts,
+        authors=authors,
+        row_counts=tuple(max(1, row_counts[author]) for author in authors),
     )
 
     def load() -> Callable[[torch.Tensor], torch.Tensor]:

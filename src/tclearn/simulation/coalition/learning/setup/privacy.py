@@ -146,7 +146,11 @@ def _level(section: PrivacySection, cohort: Cohort) -> Level:
 
 
 def _default_delta(scenario: Scenario, cohort: Cohort, level: Level) -> float:
-    """Delta is published, so it derives from a count as the ledger rounds it."""
+    """Delta is published, so it derives from a rounded count.
+
+    Unlike in `disclosed_row_count`, that holds for every run: the count may be one of patients,
+    which no ledger states exactly.
+    """
     behaviour = scenario.data.behaviour
     counts = [_count_units(scenario, level, _row_counts(share.train)) for share in cohort.shares]
     count = max(counts) if behaviour.derives_delta_from_largest else min(counts)

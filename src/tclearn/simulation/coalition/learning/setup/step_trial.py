@@ -23,7 +23,7 @@ from tclearn.fl.training.learning import learn
 from tclearn.fl.training.loop_memory import NO_HOSPITAL, LoopMemory
 from tclearn.fl.update import subtract_base
 from tclearn.fl.validation.step_length import measure_step
-from tclearn.ledger.format.data_blocks import rounded_count
+from tclearn.ledger.format.data_blocks import disclosed_row_count
 from tclearn.ledger.format.step_limit import StepLimit
 
 from ..plan import TrainingPlan, first_weights
@@ -60,9 +60,8 @@ def find_step_limit(
     """
     if not asks_for_step_limit(scenario):
         return None
-    row_count = max(len(share.train) for share in first.shares)
-    if scenario.keeps_blocks:
-        row_count = rounded_count(row_count)  # the limit must reveal no more than the ledger does
+    # The limit is public, so it must reveal no more than the ledger does.
+    row_count = disclosed_row_count(max(len(share.train) for share in first.shares), scenario)
     train_as = partial(_train_rounds, plan, first.global_set, row_count, scenario.rounds, progress)
     try:
         steps = np.array([*train_as(NO_HOSPITAL)])

@@ -10,7 +10,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples, Share, samples_digest
 from tclearn.fl.privacy.dp import number_patients
-from tclearn.ledger.format.data_blocks import DataStatement, rounded_count
+from tclearn.ledger.format.data_blocks import DataStatement, disclosed_row_count
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.budget import Patients
 
@@ -82,16 +82,17 @@ class LocalData:
     @property
     def train_count(self) -> int:
         """The number of training samples, as others see it in an update's weight and timing."""
-        if self._committed is None:
-            return len(self._share.train)
-        records, state = self._committed
-        return rounded_count(len(records.share(state).train))
+        share = self._share
+        if self._committed is not None:  # a hospital that ignores withdrawals does not admit it
+            records, state = self._committed
+            share = records.share(state)
+        return disclosed_row_count(len(share.train), self.plan)
 
     @property
     def validate_count(self) -> int:
         """The number of samples on which a candidate is validated: G and L together."""
         count = len(self.plan.global_set) + len(self._share.local)
-        return count if self._committed is None else rounded_count(count)
+        return disclosed_row_count(count, self.plan)
 
     def load_round(self, records: OwnRecords, state: ChainState) -> None:
         """Load the training set, L and G of the round after a chain."""
@@ -119,7 +120,7 @@ class LocalData:
         if self._committed is not None:
             records, state = self._committed
             return records.patients(state)
-        rows = self._remaining_rows(self.train_count)
+        rows = self._remaining_rows(len(self._share.train))
         patients = number_patients(self._initial)[rows]
         return {0: frozenset(patients.tolist())}  # all records are in one block
 
