@@ -228,8 +228,8 @@ QUESTIONS = (
     ),
     Question(
         "How do I add a defence, an attack or a training loop?",
-        examples="learning.yaml learning.py defences.py ensemble.py trim.py moon.yaml moon.py "
-        "flower.yaml flower_task.py flower_client.py flower_ported.py",
+        examples="learning.yaml learning.py defences.py ensemble.py trim.py partitions.py "
+        "moon.yaml moon.py flower.yaml flower_task.py flower_client.py flower_ported.py",
     ),
     Question(
         "How do I test a consensus protocol?",

@@ -7,6 +7,7 @@ Diao, Chen and He, "Federated learning on non-IID data silos: an experimental st
 draw until each hospital has them. Here patients are moved instead, so that one draw suffices.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 import numpy as np
@@ -54,7 +55,16 @@ class ByLabel:
     """The patients are sorted by class, and cut into equal parts (Karimireddy et al., 2022)."""
 
 
-Partition = Iid | Dirichlet | Quantity | BySite | ByLabel
+@dataclass(frozen=True, slots=True)
+class Custom:
+    """A function assigns each patient to a hospital."""
+
+    assign: Callable[[Labels, int, np.random.Generator], Labels]
+    """Maps the class of each patient, the number of hospitals and a generator to the hospital of
+    each patient, from 0. It must give every hospital at least `SAMPLES_MIN`."""
+
+
+Partition = Iid | Dirichlet | Quantity | BySite | ByLabel | Custom
 
 
 def partition_patients(
@@ -87,6 +97,9 @@ def partition_patients(
             shuffled = rng.permutation(units)
             by_class = shuffled[np.argsort(labels[shuffled], kind="stable")]
             return np.array_split(by_class, hospital_count)
+        case Custom(assign):
+            hospitals = assign(labels[units], hospital_count, rng)
+            return [units[hospitals == hospital] for hospital in range(hospital_count)]
         case BySite(wards):
             patients_by_site = (units[sites[units] == site] for site in np.unique(sites[units]))
             return [

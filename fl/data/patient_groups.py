@@ -67,6 +67,13 @@ def count_patients_by_class(labels: Labels, of_rows: Rows) -> Labels:
     return np.bincount(np.unique(of_rows * class_count + labels) % class_count)
 
 
+def find_patient_classes(labels: Labels, of_rows: Rows) -> Labels:
+    """Return the class of each patient or, for one with rows of several classes, the rarest."""
+    rarest_first = np.argsort(count_patients_by_class(labels, of_rows)[labels], kind="stable")
+    _, first = np.unique(of_rows[rarest_first], return_index=True)
+    return labels[rarest_first[first]]
+
+
 def _rank_by_rarest_class(labels: Labels, of_rows: Rows) -> Labels:
     """Return the rank of each patient's rarest class, which a set is the likeliest to lack.
 

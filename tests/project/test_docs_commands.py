@@ -36,7 +36,7 @@ DOWNLOADS = {
     "examples/bucketing.yaml": "mnist.npz",
     "examples/minilm.yaml": "notes.npz",
     "examples/resnet.yaml": "pneumoniamnist.npz",
-    "paper.yaml": "shards.npz",
+    "paper.yaml": "mnist.npz",
 }
 """The examples that get only as far as their data, which the reader must provide."""
 

@@ -36,13 +36,10 @@ def test_the_study_of_the_guide_runs_on_label_shards_and_trim_harms_it(tmp_path,
     write_files(ROOT / "docs" / "studies.md", tmp_path)
 
     tclearn("examples", cwd=tmp_path)
-    runpy.run_path("shards.py")
     shorter = "--set", "rounds=15", "--set", "replications=1", "--workers", "1"
     done = tclearn("study", "paper.yaml", "--allow-code", *shorter, cwd=tmp_path)
     assert done.returncode == 0, done.stderr
 
-    shards = np.load("shards.npz")
-    assert pd.Series(shards["y_train"]).groupby(shards["train_sites"]).nunique().max() == 2
     curves = pd.read_csv("studies/paper/curves.csv")
     scores = curves.pivot_table("test_score_fraction", "round", "attack")
     assert set(scores.index) >= set(range(1, 16))

@@ -16,6 +16,7 @@ from tclearn.config.names.site_names import name_hospitals_by_site
 from tclearn.config.rng import stream, stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import DataSection
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.fl.data import (
     ByLabel,
     BySite,
@@ -59,6 +60,7 @@ from tclearn.fl.tasks import CLASSIFICATION, TASKS
 from tclearn.fl.watermarking.signed_files import check_signed
 
 from .data_digest import describe_reading, source_digest, source_input
+from .own_partition import make_custom_partition
 from .table_spec import build_table_spec, optional_table_spec
 from .timeline import assign_blocks, build_timeline, remark_on_late_rows
 
@@ -386,6 +388,7 @@ def divide_dataset(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
 
     Raises:
         DataMismatchError: There are too few patients.
+        PluginError: A custom partition is not allowed, or fails.
     """
     data = scenario.data
     with _as_misfit_error():
@@ -423,6 +426,8 @@ def pair_hospitals(scenario: Scenario, dataset: Dataset) -> list[int]:
 
 def _partition(data: DataSection) -> Partition:
     match data.partition, data.alpha:
+        case name, alpha if is_plugin(name):
+            return make_custom_partition(name, alpha)
         case "dirichlet", float(alpha):
             return Dirichlet(alpha)
         case "quantity", float(alpha):

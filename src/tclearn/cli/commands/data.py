@@ -42,6 +42,7 @@ SignerOption = Annotated[
     "data check north.csv south.xlsx east.dta",
     "data check mine.yaml --json",
     "data check scans --html sheet.html",
+    runs_code=True,
 )
 def check(
     data: DataArgument,
@@ -89,7 +90,7 @@ def check(
     return Output(parts, partial(as_json, result))
 
 
-@command(commands, "data split mine.yaml --set seed=7")
+@command(commands, "data split mine.yaml --set seed=7", runs_code=True)
 def split(scenario: ScenarioArgument, overrides: SetOption = None) -> Output:
     """Split the data as a run would, and summarise each hospital's sets.
 

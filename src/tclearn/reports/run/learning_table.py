@@ -65,7 +65,8 @@ def _describe_data(scenario: Scenario, sizes: Dimensions | None) -> str:
     elif sizes is not None:
         words += [plural(item, "feature") for item in sizes.input_shape]
     hospitals = plural(len(scenario.hospitals), "hospital")
-    return f"{', '.join(words)}; divided over {hospitals} {_PARTITIONS[data.partition]}"
+    partition = _PARTITIONS.get(data.partition, "by a custom partition")
+    return f"{', '.join(words)}; divided over {hospitals} {partition}"
 
 
 def _describe_rows(scenario: Scenario, sizes: Dimensions | None) -> str:

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.keys.identity import NodeId
 
 from ..statistics import runs_to_show
@@ -19,8 +20,9 @@ def count_seeds_for_sizes(confidence: float) -> int:
 
 
 def draws_sizes(scenario: Scenario) -> bool:
-    """Whether each seed draws anew how many rows each hospital has."""
-    return scenario.data.partition in ("dirichlet", "quantity")
+    """Whether each seed may draw anew how many rows each hospital has."""
+    partition = scenario.data.partition
+    return partition in ("dirichlet", "quantity") or is_plugin(partition)
 
 
 def sort_by_rows(
