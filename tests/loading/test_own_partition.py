@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 
 from tclearn.config.errors import ScenarioError
+from tclearn.config.overrides.python_overrides import to_cli_settings
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.loading.data import check_data, split_cohort
 from tclearn.loading.scenario import parse, scenario_digest
@@ -119,6 +120,11 @@ def test_a_run_is_audited_from_its_copy_and_only_with_permission(tmp_path):
     assert called("audit", run)[0] == 0
     assert called("audit", run, "--level", "L5")[0] == 3
     assert called("audit", run, "--level", "L5", "--allow-code")[0] == 0
+
+
+def test_python_may_give_the_function_as_source_text(tmp_path):
+    (setting,) = to_cli_settings({"data.partition": f"{AT_RANDOM}\n"}, tmp_path / "own")
+    assert setting == f"data.partition={json.dumps(str(tmp_path / 'own.py'))}"
 
 
 def count_classes(hospitals):

@@ -18,7 +18,7 @@ FILES_MAX: Final = 10_000
 """The most saved source files with one name."""
 
 _WITHOUT_CODE: Final = frozenset({"arguments", "data", "description"})
-"""The keys under which multi-line text is not treated as source code."""
+"""The keys under which multi-line text is not source code, except in `data.partition`."""
 
 Settings: TypeAlias = Sequence[str] | Mapping[str, object]
 """Settings as ``--set`` takes them, or values by their paths."""
@@ -71,7 +71,7 @@ class _YamlWriter:
                 return [self.plain(entry, path) for entry in value]
             case set() | frozenset():
                 return sorted(self.plain(entry, path) for entry in value)
-            case str() if "\n" in value and _WITHOUT_CODE.isdisjoint(path.split(".")):
+            case str() if "\n" in value and _may_be_code(path):
                 return self._save_source(value)
             case Path():
                 return str(value)
@@ -99,6 +99,12 @@ class _YamlWriter:
         raise ScenarioError(
             f"{self._source_stem}{SUFFIX}: too many files of this name; remove some"
         )
+
+
+def _may_be_code(path: str) -> bool:
+    """Whether multi-line text at a dotted path is source code."""
+    steps = path.split(".")
+    return steps[-2:] == ["data", "partition"] or _WITHOUT_CODE.isdisjoint(steps)
 
 
 def _reference_to(definition: Any) -> str:
