@@ -44,6 +44,8 @@ _MORE_FEATURES = (
     "network: {loss: 10 %}",
     "network: {graph: lossy.gml, retransmit: never}",
     "network: {uplink: 1 Mbit/s}",
+    "network: {downlink: 1 Mbit/s}",
+    "network: {tcp: true, uplink: 2 Mbit/s, downlinks: {hospital-2: 1 Mbit/s}}",
     "network: {bandwidth: 100 kbit/s}",
     "network: {duplication: 20 %}",
     "notices: [{kind: replace, hospital: hospital-2, from_round: 2}]",

@@ -77,4 +77,10 @@ def slow_scenario(seed, folder, *, features=None, overrides=()):
             "uplinks": {rng.choice(names): rng.choice(rates)},
         },
     }
+    if seed % 2:
+        keys["network"] |= {
+            "downlink": rng.choice(rates),
+            "downlinks": {rng.choice(names): rng.choice(rates)},
+            "tcp": rng.random() < 0.7,
+        }
     return parse(json.dumps(keys | (features or {})), "slow.yaml", overrides=overrides)

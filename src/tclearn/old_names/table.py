@@ -353,6 +353,7 @@ MOVED: Final = {
     "scenarios.views.sees": "reports.console.leakage",
     "simulation.coalition.monitor.fault_log": "simulation.adversaries.fault_log",
     "simulation.consensus_only.reminders": "simulation.engine.overdue",
+    "simulation.engine.network.uplink": "simulation.engine.network.access_link",
     "simulation.runs.anchoring": "simulation.runs.reading.anchoring",
     "simulation.runs.audit_files": "simulation.runs.reading.audit_files",
     "simulation.runs.chain_position": "simulation.runs.reading.chain_position",

@@ -51,6 +51,13 @@ def test_a_return_costs_no_round_of_the_hospital_whose_uplink_answers(tmp_path):
     assert set(played.verdicts.values()) == {"held"}
 
 
+@pytest.mark.parametrize("tcp", [False, True])
+def test_a_return_over_a_thin_downlink_fetches_at_most_twice_the_bytes(tmp_path, tcp):
+    network = {"downlink": "400 kbit/s", "tcp": tcp}
+    thin_bytes = count_fetched_bytes(tmp_path / "thin", network=network, **RETURNS_LAST)
+    assert thin_bytes <= 2 * count_fetched_bytes(tmp_path / "unlimited", **RETURNS_LAST)
+
+
 def test_a_much_faster_peer_is_asked_while_a_slow_answer_travels(tmp_path):
     played = run(tmp_path, **KEYS | RETURNS, network={"links": [[1, 4, THIN]]})
     assert [line["by"] for line in played.lines("catch-up", LATE)] == ["hospital-2"]

@@ -53,6 +53,30 @@ def test_proven_and_hidden_updates_are_in_time_too(seed, tmp_path):
     assert {len(row.authors) for row in outcome.rounds if row.authors} == {count_authors(scenario)}
 
 
+@pytest.mark.parametrize(
+    ("scheme", "network"),
+    [
+        ("fedavg", {"downlink": "200 kbit/s"}),
+        ("sequential", {"downlinks": {"hospital-7": "100 kbit/s"}}),
+        ("fedavg", {"tcp": True, "latency": {"distribution": "constant", "value": "600 ms"}}),
+    ],
+)
+def test_timeouts_allow_for_downlinks_and_slow_start(scheme, network, tmp_path):
+    outcome = run(
+        tmp_path,
+        hospitals=7,
+        rounds=7 if scheme == "sequential" else 2,
+        signature="Ed25519",
+        model={"kind": "mlp", "hidden": [400, 400]},
+        training={"scheme": scheme, "steps": 1, "baselines": "none"},
+        validation="none",
+        network=network,
+    ).outcome
+    check_no_deadline_passed(outcome)
+    author_counts = {len(row.authors) for row in outcome.rounds if row.authors}
+    assert author_counts == {7 if scheme == "fedavg" else 1}
+
+
 @pytest.mark.parametrize("seed", range(6))
 def test_at_the_shortest_timeouts_that_allow_it_learning_gives_the_same_models(seed, tmp_path):
     early = ["network.gst=20 s", "network.before_gst={loss: 90 %}"]
@@ -90,6 +114,7 @@ def test_timeouts_that_suffice_stay(name):
         ["protocol.proposal_timeout=50 ms"],
         ["protocol.vote_timeout=1 ms"],
         ["protocol.catch_up=1 s", "network.uplink=100 kbit/s"],
+        ["protocol.catch_up=1 s", "network.downlink=100 kbit/s"],
         ["network.loss=30 %"],
         ["network.gst=1 min", "network.before_gst={loss: 90 %}"],
         ["protocol.round_timeout=1 ms"],

@@ -57,6 +57,9 @@ def hostile(count: int, protocol: Protocol, seed: int) -> Trial:
         heal = f"{int(rng.integers(1, 4))} s"
         said.append({"kind": "partition", "groups": sides, "heal": heal, "drop": seed % 4 == 2})
     network = LOSSY if seed % 4 in (0, 1) else NetworkSection()
+    if rng.random() < 0.25:
+        queues = {"downlink_bits_per_s": 20_000_000, "tcp": bool(rng.integers(2))}
+        network = network.model_copy(update=queues)
     return Trial(sets, protocol, network, faults(*said), seed, time_limit_us=8_000_000)
 
 

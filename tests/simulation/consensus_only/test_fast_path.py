@@ -148,6 +148,8 @@ def test_others_are_left_to_the_event_engine() -> None:
         replace(plain, faults=faults({"kind": "silence", "hospital": "h01"})),
         replace(plain, network=NetworkSection.model_validate(ring)),
         replace(plain, network=NetworkSection.model_validate(loses)),
+        replace(plain, network=NetworkSection.model_validate({"downlink": "1 Mbit/s"})),
+        replace(plain, network=NetworkSection.model_validate({"tcp": True})),
         Trial(coalition(1), "majority"),
         Trial(organisations(2, 3, 1, 2), "majority"),
         Trial({**coalition(4), NodeId("h05"): majority_of(names(5))}, "majority"),

@@ -451,6 +451,8 @@ NETWORKS = st.fixed_dictionaries(
         "retransmit": st.sampled_from(["never", "50 ms"]),
         "duplication": st.sampled_from(["0 %", "40 %"]),
         "order": st.sampled_from(["free", "fifo"]),
+        "downlink": st.sampled_from(["unlimited", "20 kbit/s"]),
+        "tcp": st.booleans(),
     },
     optional={
         "gst": st.just("300 ms"),

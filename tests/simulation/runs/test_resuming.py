@@ -215,3 +215,15 @@ def test_a_scenario_of_the_library_is_resumed_to_the_same_end(tmp_path: Path, na
     ]
     assert verdicts[0] == verdicts[1]
     assert tclearn.replay(tmp_path / "cut").differences == ()
+
+
+def test_a_run_with_downlinks_and_tcp_resumes_with_the_same_trace(tmp_path):
+    settings = (
+        *("rounds=5", "hospitals=4", "model=logistic", "ledger.barrier_every=2", *CHEAPER),
+        "network={uplink: 2 Mbit/s, downlink: 1 Mbit/s, tcp: true}",
+        "faults=[{kind: crash, hospital: 4, at: 300 ms, recover: 2 s}]",
+    )
+    whole, cut = tmp_path / "whole", tmp_path / "cut"
+    run_with_copy(load("fedavg", settings), whole, cut, height=3)
+    assert resume(cut).facts.resumed_at == (2,)
+    assert (cut / "trace.jsonl").read_bytes() == (whole / "trace.jsonl").read_bytes()

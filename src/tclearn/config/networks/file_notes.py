@@ -68,7 +68,7 @@ def _describe_ignored(graph: "nx.Graph[Any]", path: Path) -> Iterator[str]:
         edge_keys |= {*keys} - {*read.values(), *trips}
 
     for part, unread, advice in (
-        ("nodes", node_keys, "network.uplinks limits what a hospital sends"),
+        ("nodes", node_keys, "network.uplinks and network.downlinks limit a hospital's rates"),
         ("edges", edge_keys, "an edge may have latency, jitter, loss and bandwidth"),
     ):
         if names := [
@@ -92,7 +92,7 @@ def _describe_shadow(
         yield (
             f"{path.name} has {' and '.join(limits)}, which in Shadow all messages of a host "
             "share; here each message gets the whole rate, or that of its edge, so set "
-            "network.uplink or network.uplinks for a shared limit"
+            "network.uplinks and network.downlinks for shared limits"
         )
     if any(as_number(str(edge.get("latency"))) for edge in graph.edges.values()):
         yield (

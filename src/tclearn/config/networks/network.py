@@ -278,11 +278,21 @@ class NetworkSection(Section):
     uplinks_bits_per_s: Mapping[str, Bandwidth] = Field(default={}, alias="uplinks")
     """The uplinks of individual hospitals, which override `uplink`."""
 
+    downlink_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="downlink")
+    """The rate at which each hospital receives. Its messages share it, and queue for it."""
+
+    downlinks_bits_per_s: Mapping[str, Bandwidth] = Field(default={}, alias="downlinks")
+    """The downlinks of individual hospitals, which override `downlink`."""
+
+    tcp: bool = False
+    """Whether messages travel over TCP connections: in order, with packet headers and slow start.
+    Set it, together with `uplink` and `downlink`, if you will quote a simulated time."""
+
     relays_when_crashed: bool = True
     """Whether routes still lead through a crashed hospital, as if its router stayed up."""
 
     loss_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="loss")
-    """The fraction of messages that each link loses."""
+    """The fraction of messages that each link loses; with `tcp`, the fraction of packets."""
 
     retransmit_us: HealUs = Field(default=yaml_default("200 ms"), alias="retransmit")
     """The interval before a lost message is sent again; it doubles with each attempt."""
@@ -291,7 +301,8 @@ class NetworkSection(Section):
     """The fraction of messages that arrive twice."""
 
     order: Literal["free", "fifo"] = "free"
-    """Whether messages from one instance to another may overtake each other, or arrive in order."""
+    """Whether messages from one instance to another may overtake each other, or arrive in order.
+    With `tcp`, they always arrive in order."""
 
     reordering_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="reordering")
     """The fraction of messages that are delayed twice, so that others overtake them."""
@@ -310,10 +321,24 @@ class NetworkSection(Section):
         """The bits per second that a hospital can send; None for no limit."""
         return self.uplinks_bits_per_s.get(hospital, self.uplink_bits_per_s)
 
+    def downlink_of(self, hospital: str) -> int | None:
+        """The bits per second that a hospital can receive; None for no limit."""
+        return self.downlinks_bits_per_s.get(hospital, self.downlink_bits_per_s)
+
     @property
     def has_uplinks(self) -> bool:
-        """Whether messages may have to queue."""
+        """Whether a hospital sends at a limited rate."""
         return self.uplink_bits_per_s is not None or any(self.uplinks_bits_per_s.values())
+
+    @property
+    def has_downlinks(self) -> bool:
+        """Whether a hospital receives at a limited rate."""
+        return self.downlink_bits_per_s is not None or any(self.downlinks_bits_per_s.values())
+
+    @property
+    def has_queues(self) -> bool:
+        """Whether a message may have to wait for earlier ones."""
+        return self.has_uplinks or self.has_downlinks or self.tcp
 
     @property
     def graph_file(self) -> Path | None:

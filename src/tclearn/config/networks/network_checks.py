@@ -33,10 +33,10 @@ def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> It
     yield from _problems_in_delivery(network)
     if network.regions is not None:
         yield from _problems_in_regions(network.regions, hospitals)
-    for hospital in network.uplinks_bits_per_s:
-        yield from unknown_hospital(
-            ("network", "uplinks", hospital), hospital, frozenset(hospitals)
-        )
+    own_rates = {"uplinks": network.uplinks_bits_per_s, "downlinks": network.downlinks_bits_per_s}
+    for key, rates in own_rates.items():
+        for hospital in rates:
+            yield from unknown_hospital(("network", key, hospital), hospital, frozenset(hospitals))
     yield from _problems_in_measured_pairs(network)
     path: Path = ("network", "degree")
     degree, count = network.degree, len(hospitals)
@@ -106,6 +106,8 @@ def _problems_in_delivery(network: NetworkSection) -> Iterator[Problem]:
         yield ("network", "retransmit"), "expected more than zero, or never"
     if network.order == "fifo" and network.reordering_ppm:
         yield ("network", "reordering"), "requires order 'free', found 'fifo'"
+    elif network.tcp and network.reordering_ppm:
+        yield ("network", "reordering"), "TCP delivers messages in order; remove this or 'tcp'"
     before = network.before_gst
     if network.gst_us is None:
         if before is not None:

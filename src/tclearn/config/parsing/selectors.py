@@ -67,7 +67,13 @@ _LISTS: Final = (
 )
 """The lists of hospitals, in which a tag stands for all its hospitals."""
 
-_KEYED: Final = ("network.regions.places", "network.uplinks", "review.conflicts", *_QUORUM_SETS)
+_KEYED: Final = (
+    "network.regions.places",
+    "network.uplinks",
+    "network.downlinks",
+    "review.conflicts",
+    *_QUORUM_SETS,
+)
 """The mappings whose keys are hospitals or tags."""
 
 

@@ -99,6 +99,7 @@ def mixes_time_and_rounds(faults: Sequence[Fault]) -> bool:
 
 def may_lose(network: NetworkSection, faults: Sequence[Fault]) -> bool:
     """Whether a fault can lose a message between running hospitals, which must retransmit."""
-    # A crash empties the queue of an uplink, so that a broadcast may reach only some peers.
-    cuts_broadcasts = network.has_uplinks and any(isinstance(fault, Crash) for fault in faults)
+    # A crash empties the sender's queues, so that a broadcast may reach only some peers.
+    has_crash = any(isinstance(fault, Crash) for fault in faults)
+    cuts_broadcasts = has_crash and (network.has_uplinks or network.tcp)
     return cuts_broadcasts or any(fault.loses_messages for fault in faults)

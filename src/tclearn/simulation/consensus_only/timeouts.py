@@ -27,7 +27,9 @@ from ..engine.network.bounds import (
     BALLOT_MESSAGES,
     LAG_MESSAGES,
     STATEMENT_COUNT,
+    NetworkBounds,
     bound_network,
+    estimate_statement_size,
 )
 from ..engine.timeouts import lengthen_timeouts, outlast_outages
 from .wire import CHAIN_ID, derive_empty_value
@@ -45,23 +47,48 @@ _NOMINATION_ROUNDS_MAX: Final = 32
 def fit_to_network(scenario: Scenario) -> ProtocolSection:
     """The protocol of an expanded scenario, with longer default timeouts for a late candidate.
 
-    Latency lengthens them only if `STATEMENT_COUNT` consecutive messages may outlast the default
+    They grow only if `STATEMENT_COUNT` consecutive messages may outlast the default
     vote timeout. The vote timeout also allows for SCP leaders that a split cuts off.
     """
     protocol = scenario.protocol
     links = resolve_links(scenario.network, scenario.hospitals, scenario.seed)
     network = bound_network(links, scenario.hospitals)
-    agreement_us = network.latency_us(STATEMENT_COUNT)
+    exchanging_us = _estimate_exchange_us(scenario, network)
+    needs_us = {
+        name: network.latency_us(count) + count * exchanging_us
+        for name, count in _MESSAGES_IN_A_ROW.items()
+    }
+    agreement_us = needs_us["vote_timeout_us"]
     # On a faster network the candidate is in time, and the protocol's own timeout grows by itself.
     if agreement_us > _DEFAULTS.vote_timeout_us:
-        needs_us = {name: network.latency_us(count) for name, count in _MESSAGES_IN_A_ROW.items()}
         protocol = lengthen_timeouts(scenario, protocol, needs_us)
+    if exchanging_us:
+        # Nobody waits for the slowest hospital until its turn to lead, so its backlog grows.
+        slot_count = min(scenario.rounds, len(scenario.hospitals)) - 1
+        backlog_us = slot_count * STATEMENT_COUNT * exchanging_us
+        queueing_needs_us = {
+            "proposal_timeout_us": needs_us["proposal_timeout_us"] + backlog_us,
+            "catch_up_us": agreement_us,  # repeating a queued message would congest the link
+        }
+        protocol = lengthen_timeouts(scenario, protocol, queueing_needs_us)
 
     # All seeds of a trial draw the same leaders. If the first ones lay beyond a split, both sides
     # would decide the empty block in every run, and a coalition that can fork would look safe.
     if wait_us := _find_split_wait(scenario) * protocol.round_timeout_us:
         return lengthen_timeouts(scenario, protocol, {"vote_timeout_us": wait_us + agreement_us})
     return protocol
+
+
+def _estimate_exchange_us(scenario: Scenario, network: NetworkBounds) -> int:
+    """The time that its size adds to a statement that every hospital sends to all others.
+
+    It counts only with a downlink or TCP, so that stored studies without them keep their results.
+    """
+    if not (scenario.network.has_downlinks or scenario.network.tcp):
+        return 0
+    size_bytes, peer_count = estimate_statement_size(scenario), len(scenario.hospitals) - 1
+    window_us = network.window_us(size_bytes, STATEMENT_COUNT) // STATEMENT_COUNT
+    return network.transfer_us(size_bytes, peer_count, peer_count) + window_us
 
 
 def _find_split_wait(scenario: Scenario) -> int:

@@ -138,8 +138,8 @@ def _restrict_network(network: Mapping[str, Any], members: Collection[str]) -> d
             restricted[key] = [
                 edge for edge in network[key] if edge[0] in members and edge[1] in members
             ]
-    uplinks = network["uplinks"]
-    restricted["uplinks"] = {name: uplinks[name] for name in uplinks if name in members}
+    for key in ("uplinks", "downlinks"):
+        restricted[key] = {name: rate for name, rate in network[key].items() if name in members}
     if "regions" in network:
         places = network["regions"]["places"]
         restricted["regions"] = {

@@ -1,8 +1,9 @@
 """The simulated network.
 
 Start with `resolve_links` and `open_network` here. `network` routes messages over a `topology`,
-with one `channel` for each pair of instances. `uniform` is a fast path for networks whose links are
-all alike. `bounds` estimates the delays from which timeouts are derived.
+with one `channel` for each pair of instances. `transfer` gives the time that the size of a message
+adds, from `access_link` and `tcp`. `uniform` is a fast path for networks whose links are all alike.
+`bounds` estimates the delays from which timeouts are derived.
 """
 
 from collections.abc import Callable, Mapping, Sequence

@@ -14,13 +14,15 @@ from typing import Final, NamedTuple
 from tclearn.config.networks.network import NetworkSection
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import DURATION_MAX_US, PPM
+from tclearn.crypto.keys.algorithm import Algorithm
 
 from . import Links, can_lose, resolve_links
+from .access_link import MICROBITS
 from .channel import RETRIES_MAX, backoff_us, final_loss
 from .delays import RARE, LinkLatency, load_latency, mean_us, rare_delay_us
 from .relays import Detours
+from .tcp import add_headers, count_round_trips, count_segments
 from .topology import Routes, latency_over
-from .uplink import MICROBITS
 
 STATEMENT_COUNT: Final = 12
 """The messages from a hospital to each peer in a slot: verdict, votes, checkpoint, cosignature."""
@@ -28,6 +30,8 @@ BALLOT_MESSAGES: Final = 4
 """The number of consecutive message delays that a ballot or a view takes."""
 LAG_MESSAGES: Final = 3
 """The number of message delays by which one hospital may learn of a decision after another."""
+_FIELDS_BYTES: Final = 500
+"""The size of a statement or of a block's entry, without its signature."""
 _SECOND_US: Final = 1_000_000
 
 
@@ -43,6 +47,12 @@ class NetworkBounds:
     """The time for one byte over all links of a route."""
     uplink_us_per_byte: float
     """The time for one byte over an uplink."""
+    downlink_us_per_byte: float
+    """The time for one byte over a downlink."""
+    has_tcp: bool
+    """Whether messages have headers and wait for TCP's window."""
+    loss: float
+    """The probability that one transmission is lost."""
     resending_us: int
     """The delay that a rare series of losses adds to a message."""
     final_loss: float
@@ -52,10 +62,28 @@ class NetworkBounds:
         """The total latency of consecutive messages; their tails add like standard deviations."""
         return ceil(message_count * self.mean_us + sqrt(message_count) * self.tail_us)
 
-    def transfer_us(self, size_bytes: int, receiver_count: int = 1) -> int:
-        """The time to transmit a message to the last of its receivers, without latency."""
+    def transfer_us(self, size_bytes: int, receiver_count: int = 1, sender_count: int = 1) -> int:
+        """The time until the last of some simultaneous messages is through, without latency.
+
+        A hospital sends `receiver_count` of them, and receives `sender_count`.
+        """
         us_per_byte = self.route_us_per_byte + receiver_count * self.uplink_us_per_byte
-        return ceil(size_bytes * us_per_byte)
+        sending_us = ceil(self._wire_bytes(size_bytes) * us_per_byte)
+        return sending_us + self.receiving_us(size_bytes, sender_count) + self.window_us(size_bytes)
+
+    def receiving_us(self, size_bytes: int, message_count: int) -> int:
+        """The time for which some messages of one size occupy a downlink."""
+        return ceil(message_count * self._wire_bytes(size_bytes) * self.downlink_us_per_byte)
+
+    def window_us(self, size_bytes: int, message_count: int = 1) -> int:
+        """The time for which consecutive messages of one size wait for TCP's window."""
+        if not self.has_tcp:
+            return 0
+        segment_count = message_count * count_segments(size_bytes)
+        return 2 * self.mean_us * count_round_trips(segment_count, self.loss)
+
+    def _wire_bytes(self, size_bytes: int) -> int:
+        return add_headers(size_bytes) if self.has_tcp else size_bytes
 
 
 class _Link(NamedTuple):
@@ -71,6 +99,7 @@ def bound_network(links: Links, hospitals: Sequence[str]) -> NetworkBounds:
     tail_of = cache(lambda latency: rare_delay_us(latency) - mean_us(latency))
     draw_count = 2 if section.reordering_ppm else 1
     uplinks = filter(None, map(section.uplink_of, hospitals))
+    downlinks = filter(None, map(section.downlink_of, hospitals))
     delivery_probability = min(prod(1 - link.loss_ppm / PPM for link in route) for route in routes)
     return NetworkBounds(
         mean_us=draw_count * max(sum(mean_us(link.latency) for link in route) for route in routes),
@@ -81,6 +110,9 @@ def bound_network(links: Links, hospitals: Sequence[str]) -> NetworkBounds:
             for route in routes
         ),
         uplink_us_per_byte=max((MICROBITS / rate for rate in uplinks), default=0),
+        downlink_us_per_byte=max((MICROBITS / rate for rate in downlinks), default=0),
+        has_tcp=section.tcp,
+        loss=1 - delivery_probability,
         resending_us=_resending_us(section, 1 - delivery_probability),
         final_loss=final_loss(1 - delivery_probability, section.retransmit_us),
     )
@@ -93,6 +125,11 @@ def is_reliable(scenario: Scenario) -> bool:
         return False
     links = resolve_links(network, hospitals, scenario.seed)
     return bound_network(links, hospitals).final_loss <= RARE
+
+
+def estimate_statement_size(scenario: Scenario) -> int:
+    """The bytes of a signed statement."""
+    return Algorithm(scenario.signature).signature_size + _FIELDS_BYTES
 
 
 def round_up_to_seconds(time_us: int) -> int:

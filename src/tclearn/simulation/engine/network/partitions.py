@@ -24,7 +24,7 @@ class Disturbances:
     """Rules that delay the messages of some rounds."""
 
     crashes: tuple[Crash, ...] = ()
-    """Crashes, which empty a hospital's uplink and may stop it from relaying."""
+    """Crashes, which lose what a hospital has not sent yet, and may stop it from relaying."""
 
     stops_all_messages: bool = True
     """Whether a message that one firewall has held also waits for the next to end."""
