@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from benchmarks.checkout import import_path
+from benchmarks.performance.testbed.machine import find_missing_requirement
 from tests.support.benchmark_cases import CASES, TINY_SCENARIO
 from tests.support.campaign import CAMPAIGN
 from tests.support.documents import DOCUMENTS, read_section
@@ -56,6 +57,8 @@ def test_each_benchmark_has_a_smoke_test():
 
 def as_parameter(case):
     marks = [needs(DATA / path) for path in re.findall(r"DATA/(\S*)", case.command)]
+    if case.benchmark == "performance.testbed" and (lack := find_missing_requirement()):
+        marks.append(pytest.mark.skip(reason=f"the testbed needs {lack}"))
     return pytest.param(case, marks=marks, id=case.benchmark)
 
 

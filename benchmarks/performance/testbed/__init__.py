@@ -1,0 +1,1 @@
+"""Consensus nodes over Linux's TCP, next to the simulation of the same rounds."""
