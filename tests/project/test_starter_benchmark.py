@@ -11,6 +11,9 @@ from benchmarks.learning.starter.running import (
 )
 from benchmarks.learning.starter.tables import GENERATED_TABLES, GeneratedTable
 from benchmarks.learning.starter.trial import judge_run
+from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.learning.validation.first_model import find_floor
 
 pytestmark = pytest.mark.slow
 
@@ -68,6 +71,16 @@ def test_the_short_rounds_of_a_wide_table_do_not_overshoot_along_correlated_colu
         start = f"model.from_zero={from_zero}"
         outcome, _ = learn_starter(starter, seed, settings=["rounds=1", start, *settings])
         assert outcome.accepted_count == accepted_count
+
+
+def test_intercepts_at_the_class_frequencies_do_not_raise_the_floor_of_the_first_vote(tmp_path):
+    kind = GeneratedTable(columns=5, informative_columns=5, log_odds=-2.4)
+    starter = write_starter(kind.draw(400, seed=1), ["outcome"], "site", tmp_path)
+    floors = []
+    for start in ("true", "weights"):
+        coalition = bootstrap(load(starter, [f"model.from_zero={start}"]))
+        floors.append(find_floor(coalition.plan, coalition.first_model.file))
+    assert floors[0] == floors[1] < coalition.plan.score_file(coalition.first_model.file).global_ppm
 
 
 def test_the_risks_from_a_small_table_are_no_worse_than_a_constant(tmp_path):

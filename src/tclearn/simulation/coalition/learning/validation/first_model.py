@@ -6,6 +6,7 @@ shared validation set G, they would block every round of honest training. A scor
 two cases apart, so a model counts as pretrained if its weights do not depend on the seed.
 """
 
+from dataclasses import replace
 from typing import Final
 
 import torch
@@ -13,7 +14,8 @@ import torch
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.data import Samples
 from tclearn.fl.evaluation.scoring import Score, tally_constant
-from tclearn.fl.models.model import ModelSpec, from_bytes
+from tclearn.fl.models.model import ModelSpec, from_bytes, initial_weights
+from tclearn.fl.validation.validate import score_on_global
 
 from ..plan import TrainingPlan
 
@@ -47,8 +49,19 @@ def find_floor(plan: TrainingPlan, file: bytes) -> int:
     if file not in plan.last_floor:
         constant_ppm = score_constant(plan, plan.global_set, plan.thresholds.score)
         plan.last_floor.clear()
-        plan.last_floor[file] = min(plan.score_file(file).global_ppm, constant_ppm or 0)
+        plan.last_floor[file] = min(_score_untrained(plan, file), constant_ppm or 0)
     return plan.last_floor[file]
+
+
+def _score_untrained(plan: TrainingPlan, file: bytes) -> int:
+    """The score on G of the first model, without intercepts that start at the class frequencies.
+
+    Those would raise the floor to the best constant, which a weak but honest candidate can miss.
+    """
+    if not plan.model.first_intercepts:
+        return plan.score_file(file).global_ppm
+    weights = initial_weights(replace(plan.model, first_intercepts=()), 0)
+    return score_on_global(plan.model, weights, plan.thresholds, plan.global_set).global_ppm
 
 
 def score_constant(plan: TrainingPlan, samples: Samples, score: Score) -> int | None:
