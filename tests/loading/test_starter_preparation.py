@@ -11,6 +11,7 @@ from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.summary_parts.public_rows import describe_public_rows
 from tests.support.rare_outcomes import draw_patients, write_starter
+from tests.support.studies import planned
 
 pytestmark = pytest.mark.slow
 
@@ -126,6 +127,13 @@ def test_lost_categories_get_a_warning_that_names_only_their_column(starter, set
     assert ("federated" in warning) == (setting != PRIVACY)
     assert warning.removeprefix("data: ") in inspect_scenario_data(scenario).dictionary.remarks
     assert not scenario_warnings(add(starter, setting, "data.global_fraction=30 %"))
+
+
+def test_a_study_warns_of_lost_categories_too(starter):
+    study = f"study: x\nquestion: {{of: test_score}}\nbase: '{starter}'"
+    for fit, count in (("auto", 0), ("global", 1)):
+        notes = planned(f"{study}\nscenario: {{data.prepare.fit: {fit}}}").notes
+        assert sum(note.startswith("diagnosis:") for note in notes) == count
 
 
 @pytest.mark.parametrize(

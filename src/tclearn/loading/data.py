@@ -350,16 +350,17 @@ def remark_on_lost_categories(scenario: Scenario, dataset: Dataset) -> Iterator[
     """
     if not dataset.categories or plan_preparation(scenario, dataset).fit != "global":
         return
-    seed = cohort_seed(scenario)
+    data, seed = scenario.data, cohort_seed(scenario)
+    # A warning runs no custom code, and G does not depend on the partition.
+    partition = Iid() if is_plugin(data.partition) else _partition(data)
     try:
-        if scenario.task in TASKS:  # a warning runs no code
-            dataset = apply_task(dataset, scenario.task)
-        division = divide_dataset(scenario, dataset, seed)
-    except DataMismatchError:
+        dataset = dataset.with_task(TASKS[scenario.task]) if scenario.task in TASKS else dataset
+        division = divide(dataset, len(scenario.hospitals), partition, fractions_of(data), seed)
+    except (DataError, SplitError):
         return  # the run reports it
-    global_rows = first_block(
-        division, assign_blocks(scenario, dataset, division, seed)
-    ).global_rows
+
+    blocks = assign_blocks(scenario, dataset, division, seed)
+    global_rows = first_block(division, blocks).global_rows
     training_rows = np.concatenate([hospital.train for hospital in division.hospitals])
     if columns := find_lost_columns(dataset, global_rows, training_rows):
         remedy = "give G more rows" if dataset.has_given_g else "raise data.global_fraction"

@@ -74,7 +74,8 @@ class SettingNotes:
         self._idle: dict[str, dict[str, Condition]] = {}
         """By the axis value that sets them, the keys that were idle in all its cells so far."""
         self._unsimulated: dict[str, Condition] = {}
-        self._noted_data: list[DataSection] = []
+        self._noted_data: list[tuple[DataSection, bool]] = []
+        """The data that have their notes, each with whether its scenario has privacy."""
         self._reports: set[str | None] = set()
 
     def add(self, scenario: Scenario, values: Document, own: Document) -> None:
@@ -94,7 +95,7 @@ class SettingNotes:
             self._notes |= dict.fromkeys(note_weak_baselines(scenario))
             self._notes |= dict.fromkeys(note_few_buckets(scenario))
             self._notes |= dict.fromkeys(note_mixed_sites(values, scenario))
-            self._note_markers(scenario.data)
+            self._note_data(scenario)
             self._reports.add(scenario.validation.report)
         if len(self._reports) > 1:
             self._notes[_MIXED_REPORTS] = None
@@ -127,13 +128,16 @@ class SettingNotes:
             *describe_idle(idle),
         )
 
-    def _note_markers(self, data: DataSection) -> None:
-        """Add the warnings about missing-value markers, while the cell's data are still cached."""
-        from tclearn.loading.data import read_data  # loads numpy
+    def _note_data(self, scenario: Scenario) -> None:
+        """Warn of missing-value markers and lost categories, while the data are still cached."""
+        from tclearn.loading.data import read_data, remark_on_lost_categories  # loads numpy
 
-        if data.files and data not in self._noted_data:
-            self._noted_data.append(data)
-            self._notes |= dict.fromkeys(read_data(data).marker_remarks)
+        key = scenario.data, scenario.privacy is not None
+        if scenario.data.files and key not in self._noted_data:
+            self._noted_data.append(key)
+            dataset = read_data(scenario.data)
+            self._notes |= dict.fromkeys(dataset.marker_remarks)
+            self._notes |= dict.fromkeys(remark_on_lost_categories(scenario, dataset))
 
     def _note_files(self, families: Sequence[Family]) -> Iterator[str]:
         """Yield the notes on network files and checkpoints, which many cells have in common."""
