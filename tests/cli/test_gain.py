@@ -85,7 +85,7 @@ def test_the_page_opens_with_who_gains_and_folds_hashes_and_ballots(unlike_sites
     page = run_page(unlike_sites[0])
     gain = unlike_sites[0].facts.gain
     assert page.numbers[3].value == f"{gain.total.over_alone.gain / 10_000:+.1f} points"
-    forest, table, _ = page.sections[3].parts
+    forest, table, _ = page.sections[0].parts
     (dots,) = forest.bars
     for row in (*gain.sites, gain.total):
         place = forest.categories.index(row.site) if row.site else -1
@@ -96,7 +96,7 @@ def test_the_page_opens_with_who_gains_and_folds_hashes_and_ballots(unlike_sites
         ]
     assert table.key == "gain"
     unfolded = [section.key for section in page.sections if not section.is_folded]
-    assert unfolded[:5] == ["ledger", "messages", "judgement", "results", "learning"]
+    assert unfolded == ["results"]
 
 
 def test_a_run_names_the_share_of_public_patients(unlike_sites):

@@ -189,6 +189,13 @@ def test_a_page_shades_its_partition_and_folds_what_is_secondary(browser, tmp_pa
         assert table.is_visible()
 
 
+@pytest.mark.parametrize("slots", [(), (2,)])
+def test_only_the_results_and_the_requested_messages_are_unfolded(run, slots):
+    sections = run_page(load_run(run), slots).sections
+    unfolded = [section.key for section in sections if not section.is_folded]
+    assert unfolded == ["results", *["messages"] * len(slots)]
+
+
 def test_a_chart_is_recoloured_on_dark_ground_and_describes_its_points(page: Opened) -> None:
     point = page.page.locator("[data-chart=accuracy] .large path[role=graphics-symbol]").first
     light = point.evaluate("(each) => getComputedStyle(each).fill")

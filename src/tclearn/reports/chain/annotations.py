@@ -1,7 +1,7 @@
 """Additions to the picture of a chain that come from the run's other files, not its ledger."""
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Set
+from dataclasses import dataclass, field
 from typing import Final
 
 from ..charts.chart import Band
@@ -32,6 +32,8 @@ class Annotations:
     """The partitions and crashes, which are shaded."""
     attackers: frozenset[str] = frozenset()
     """The hospitals whose attacks took place, whether or not they are convicted."""
+    left_out: Mapping[int, Set[str]] = field(default_factory=dict)
+    """By height, the hospitals whose updates entered no model, whether or not a block says so."""
     open_slot: OpenSlot | None = None
     """The slot in which the ledger stopped, if it did."""
 

@@ -17,7 +17,7 @@ from ..charts.chart import Band
 from .annotations import NO_ANNOTATIONS, UNAUDITED_SIGN, Annotations, OpenSlot
 from .blocks import POISONED, BlockLook, block_anchor
 from .branches import Branch, ChainTree
-from .votes import VOTES_LEGEND, draw_votes
+from .votes import LEFT_OUT, VOTES_LEGEND, draw_votes, label_left_out
 
 COLUMNS_MAX: Final = 24
 """The most heights in the picture."""
@@ -54,8 +54,14 @@ def draw_chain(tree: ChainTree, annotations: Annotations = NO_ANNOTATIONS) -> Ma
     legend = {"Blocks": _explain_blocks(tree, heights) + _describe_outages(list(shaded))}
     if scores:
         legend["Line"] = _explain_scores(tree, heights, annotations.score_name)
-    if any(stored.block.seal.verdicts for _, _, stored in tree.iter_distinct_blocks(heights)):
+    blocks = [stored.block for _, _, stored in tree.iter_distinct_blocks(heights)]
+    if any(block.seal.verdicts for block in blocks):
         legend["Verdicts"] = _explain_verdicts(tree)
+    if any(label_left_out(block, annotations) for block in blocks):
+        legend[LEFT_OUT.capitalize()] = (
+            "The hospital's own update was filtered out, refused or late, so it is not in the "
+            "model. This also happens to honest hospitals."
+        )
     if open_slot is not None and open_slot.states:
         legend[f"Last column{UNAUDITED_SIGN}"] = (
             "It shows who was down, silent, or waiting for a quorum when the run stopped."

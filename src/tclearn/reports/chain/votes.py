@@ -1,10 +1,11 @@
 """The table below the picture of a chain: each hospital's verdict on each block.
 
-A verdict has one mark for the shared validation set G, and one for the local validation set L.
+A verdict has one mark for the shared validation set G, and one for the local validation set L. The
+same cell shows if the hospital's own update was left out of the block's model.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from tclearn.consensus.statements import NO_CANDIDATE
@@ -28,6 +29,7 @@ VOTES_LEGEND: Final = (
     f"L (right mark): ✓ accepts, ✕ rejects, {_UNSCORED} check skipped, ○ no proposal in time. "
     "A verdict that uses no score has one mark. A blank cell means that no verdict was recorded."
 )
+LEFT_OUT: Final = "left out"
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +41,8 @@ class _Cell:
     """The CSS class of the cell."""
     title: str | None = field(default=None, compare=False)
     """The verdict in words, with its scores."""
+    badge: str = ""
+    """The label below the signs, if the hospital's update was left out."""
 
 
 class _Row(NamedTuple):
@@ -60,9 +64,12 @@ def draw_votes(
         blocks = [
             branch.blocks[height].block if height in branch_heights else None for height in heights
         ]
-        if not states and not any(block and block.seal.verdicts for block in blocks):
-            continue
         columns = [_read_cells(tree, block) for block in blocks]
+        for column, block in zip(columns, blocks, strict=True):
+            for name, badge in label_left_out(block, annotations).items():
+                column[name] = replace(column.get(name, _Cell()), badge=badge)
+        if not states and not any(columns):
+            continue
         voters = {name for column in columns for name in column}
         if len(tree.branches) == 1:  # a blank row then shows who never voted
             voters.update(_list_founders(branch))
@@ -80,6 +87,16 @@ def draw_votes(
         headings = tag("tr", tag("th", title), *map(_draw_heading, heights, blocks))
         body = tag("tbody", *_draw_rows(rows, rows_max))
         yield tag("table", tag("thead", headings), body, class_="votes")
+
+
+def label_left_out(block: Block | None, annotations: Annotations) -> dict[str, str]:
+    """Label each hospital whose update is not in a block; a label may be marked as unaudited."""
+    if block is None:
+        return {}
+    labels = dict.fromkeys(annotations.left_out.get(block.core.slot, ()), LEFT_OUT + UNAUDITED_SIGN)
+    if isinstance(block.core.body, ModelCandidate):
+        labels |= {entry.author: LEFT_OUT for entry in block.core.body.left_out}
+    return labels
 
 
 def _list_founders(branch: Branch) -> Sequence[str]:
@@ -131,8 +148,9 @@ def _draw_rows(rows: Mapping[str, _Row], rows_max: int) -> Iterator[Markup]:
     for name, row in rows.items():
         names_by_row.setdefault(row, []).append(name)
 
-    def rank(row: _Row) -> tuple[bool, int]:
-        return any(cell.look == "false" for cell in row.cells), len(names_by_row[row])
+    def rank(row: _Row) -> tuple[bool, bool, int]:
+        has_false_verdict = any(cell.look == "false" for cell in row.cells)
+        return has_false_verdict, row.is_attacker, len(names_by_row[row])
 
     patterns = sorted(names_by_row, key=rank, reverse=True)
     yield from (_draw_row(names_by_row[row], row) for row in patterns[:rows_max])
@@ -148,7 +166,13 @@ def _draw_row(names: Sequence[str], row: _Row) -> Markup:
     badge = tag("small", role, UNAUDITED_SIGN) if row.is_attacker else None
     heading = tag("th", tag("span", label), badge, scope="row", title=", ".join(names))
     drawn = (
-        tag("td", cell.signs, class_=cell.look, title=cell.title if is_single else None)
+        tag(
+            "td",
+            cell.signs,
+            tag("mark", cell.badge) if cell.badge else None,
+            class_=cell.look,
+            title=cell.title if is_single else None,
+        )
         for cell in row.cells
     )
     return tag("tr", heading, *drawn)

@@ -33,6 +33,8 @@
   });
 
   select(explorer.querySelector("[data-opening]") ?? blocks[0]);
+  // While its section is folded, the list has no height and cannot scroll to the selected block.
+  explorer.closest("details")?.addEventListener("toggle", () => select(blocks.find((each) => !each.hidden)));
   addEventListener("hashchange", followAddress);
   followAddress();
 

@@ -1,4 +1,4 @@
-"""Collects the attackers, the outages and the open slot of a run for the picture of its chain.
+"""Collects what the picture of a chain shows beyond its blocks, such as attackers and outages.
 
 The *open slot* is the one that the hospitals were still trying to decide when the run stopped.
 """
@@ -8,6 +8,7 @@ from typing import Final
 from tclearn.analysis.ending.run_ending import LedgerStatus, RunEnding
 from tclearn.analysis.history.steps import SILENT, History
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary_parts.performance import name_metric
@@ -32,6 +33,7 @@ def annotate_chain(
         score_name=name_metric(run.scenario.validation.score),
         outages=_find_outages(run),
         attackers=frozenset(list_attackers(run)),
+        left_out={} if tree is None else _find_left_out(run, tree),
         open_slot=None if tree is None else _find_open_slot(run, ending, tree, messages),
     )
 
@@ -41,6 +43,24 @@ def _find_outages(run: RunResult) -> tuple[Band, ...]:
         return bands(run.scenario, run.rounds)
     except ReportError:
         return ()  # the run was stopped before it wrote its tables
+
+
+def _find_left_out(run: RunResult, tree: ChainTree) -> dict[int, set[str]]:
+    """By height, the authors of the updates that were refused, came late or got no weight."""
+    if len(tree.branches) > 1:
+        return {}  # the table of updates does not tell the branches apart
+    try:
+        updates = run.updates
+    except ReportError:
+        return {}  # the run was stopped before it wrote its tables
+
+    # A block about another matter only postpones the updates of its slot.
+    cores = (stored.block.core for stored in tree.branches[0].blocks)
+    model_slots = [core.slot for core in cores if isinstance(core.body, ModelCandidate)]
+    is_missing = (updates["fate"] == "left-out") & updates["slot"].isin(model_slots)
+    is_refused = (updates["fate"] == "left-out") & (updates["refused_count"] > 0)
+    left_out = updates[is_missing | is_refused | (updates["fate"] == "outranked")]
+    return {int(str(slot)): set(rows["hospital"]) for slot, rows in left_out.groupby("slot")}
 
 
 def _find_open_slot(
