@@ -267,7 +267,6 @@ def _report_few_witnesses(replicas: Sequence[ReplicaAudit], level: Level) -> Ite
     owners = [log.name for log in replicas if log.cosigners and not log.is_witnessed]
     if owners and level >= Level.L2:
         yield (
-            f"Too few witnesses cosigned the newest checkpoint of {', '.join(owners)} to rule "
-            "out that its owner kept a second history. A witness is a hospital that confirms the "
-            "hash of another's replica, and more than two thirds of them are needed."
+            f"Too few witnesses (other hospitals) signed the latest hash of {', '.join(owners)}, "
+            "so a second history is not ruled out. More than two thirds are needed."
         )

@@ -1,6 +1,14 @@
 """Describes evidence in words."""
 
-from tclearn.consensus.statements import Proposal, Statement, Verdict, Vote, kind_of, statement_body
+from tclearn.consensus.statements import (
+    NO_CANDIDATE,
+    Proposal,
+    Statement,
+    Verdict,
+    Vote,
+    kind_of,
+    statement_body,
+)
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.encoding import Value
 
@@ -21,7 +29,10 @@ def describe(statement: Statement) -> str:
         case Verdict():
             judgement = "accept" if statement.accept else "reject"
             scores = format_scores(statement.scores)
-            return f"{judgement} {short(statement.candidate)} for {statement.reason!r}{scores}"
+            subject = short(statement.candidate)
+            if statement.candidate == NO_CANDIDATE:
+                subject = "without a candidate"
+            return f"{judgement} {subject} (reason {statement.reason!r}{scores})"
         case Vote():
             return f"for {short(statement.value)}"
         case _:

@@ -12,6 +12,12 @@ LOCAL_MIN: Final = "local-min"
 """The name of the lowest score on its local validation set L that a verdict's signer accepts."""
 THRESHOLDS: Final[Mapping[str, str]] = {"global": GLOBAL_MIN, "local": LOCAL_MIN}
 """The name of the threshold of each score."""
+_LABELS: Final[Mapping[str, str]] = {
+    "global": "score on G",
+    GLOBAL_MIN: "needed on G",
+    "local": "score on L",
+    LOCAL_MIN: "needed on L",
+}
 
 
 def measure_shortfall(scores: Iterable[tuple[str, int]]) -> int:
@@ -30,8 +36,10 @@ def format_score(score_ppm: int) -> str:
 
 
 def format_scores(scores: Iterable[tuple[str, int]]) -> str:
-    """List scores, each after a comma. Names are quoted, because a signer may choose any."""
-    return "".join(f", {name!r} {_format_value(name, score)}" for name, score in scores)
+    """List scores, each after a comma. Unknown names are quoted: a signer may choose any."""
+    return "".join(
+        f", {_LABELS.get(name, repr(name))} {_format_value(name, score)}" for name, score in scores
+    )
 
 
 def _format_value(name: str, score: int) -> str:

@@ -110,7 +110,7 @@ def test_an_empty_block_after_the_last_round_costs_no_round(tmp_path):
     file.write_text(SMALL + faults, "utf-8")
     said = unwrapped(called("run", file, "--out", tmp_path / "run", "--workers", "1")[1])
     assert said.count("empty - ") == 1
-    assert said.count("training was already over") == 1
+    assert said.count("all rounds were done") == 1
 
 
 def test_verdicts_that_stay_split_stall_the_run():

@@ -40,7 +40,7 @@ def test_sites_whose_own_models_are_better_are_told_that_they_lose(unlike_sites)
     run, text = unlike_sites
     gain = run.facts.gain
     assert {row.site: row.joining.answer for row in gain.sites} == dict.fromkeys(SITES, "loses")
-    assert "on average, a site loses" in text
+    assert "the coalition loses" in text
     (answers,) = (line for line in text.splitlines() if line.startswith("per site"))
     assert all(word in answers for word in (*SITES, "lose"))
     predictions = run.predictions

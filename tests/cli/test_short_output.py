@@ -83,7 +83,7 @@ def test_the_summary_of_the_tour_has_at_most_ten_lines_with_its_conditions(tmp_p
     answers = read_answers(text)
     assert "rounds 3 and 4" in answers["attack"]
     assert "95 % CI" in answers["model"]
-    assert re.search(r"\(95 % CI .*\) over local training that includes G", answers["gain"])
+    assert re.search(r"\(95 % CI .*\) over local training with shared data", answers["gain"])
     assert re.search(r"up to 2 colluders, but sums can leak.* 4 % of", answers["privacy"])
 
     # Block 4 records evidence, so block 5 is the only one whose round has another number.

@@ -10,7 +10,7 @@ from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow
 
-UNWITNESSED = "Too few witnesses cosigned the newest checkpoint"
+UNWITNESSED = "Too few witnesses (other hospitals) signed the latest hash"
 SCENARIO = {
     "scenario": "few-witnesses",
     "hospitals": ["ash", "h2", "h3", "h10", "h11", "h12"],
@@ -70,7 +70,7 @@ def test_an_audit_lists_a_log_that_too_few_witnesses_cosigned(run, tmp_path):
     copy = shutil.copytree(run, tmp_path / "run")
     for note in (copy / "ledger/h12/checkpoint", *copy.glob("ledger/h12/checkpoints/*")):
         drop_cosignature(note, "h10")
-    assert f"{UNWITNESSED} of h12 to" in tclearn("audit", copy).stdout
+    assert f"{UNWITNESSED} of h12," in tclearn("audit", copy).stdout
 
 
 def test_a_replica_without_a_genesis_does_not_count_as_unwitnessed(run, tmp_path):

@@ -273,10 +273,9 @@ CHECKS = (
         "tests/cli/test_witnesses.py::test_an_audit_names_the_witnesses_and_what_they_could_hide",
     ),
     Check(
-        'ledger/audit/coverage:_report_few_witnesses: yield f"Too few witnesses cosigned the '
-        "newest checkpoint of {', '.join(owners)} to rule out that its owner kept a second "
-        "history. A witness is a hospital that confirms the hash of another's replica, and more"
-        ' than two thirds of them are needed."',
+        'ledger/audit/coverage:_report_few_witnesses: yield f"Too few witnesses (other hospitals) '
+        "signed the latest hash of {', '.join(owners)}, so a second history is not ruled out. "
+        'More than two thirds are needed."',
         "tests/cli/test_witnesses.py::test_an_audit_lists_a_log_that_too_few_witnesses_cosigned",
     ),
     Check(

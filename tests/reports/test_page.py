@@ -197,6 +197,7 @@ def test_only_the_results_and_the_requested_messages_are_unfolded(run, slots):
 
 
 def test_a_chart_is_recoloured_on_dark_ground_and_describes_its_points(page: Opened) -> None:
+    page.page.locator("nav a", has_text="Learning").click()
     point = page.page.locator("[data-chart=accuracy] .large path[role=graphics-symbol]").first
     light = point.evaluate("(each) => getComputedStyle(each).fill")
     page.page.emulate_media(color_scheme="dark")

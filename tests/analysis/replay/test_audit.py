@@ -343,8 +343,8 @@ def test_a_verdict_turned_around_and_signed_again_is_found(run: Path, operator: 
     finding = report.findings[0]
     assert finding.level == "L4"
     assert finding.file == f"ledger/{H2}/00000000.seg"
-    assert finding.expected.startswith("hospital-3: reject, global-score, 'global' ")
-    assert finding.found.startswith("accept, ok, 'global' ")
+    assert finding.expected.startswith("hospital-3: reject, global-score, score on G ")
+    assert finding.found.startswith("accept, ok, score on G ")
     assert finding.culprits == ()
     (proven,) = false_verdicts(run)
     assert (proven.code, proven.culprits) == ("FALSE_VERDICT", (H3,))

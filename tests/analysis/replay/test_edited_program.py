@@ -195,6 +195,13 @@ def test_a_table_on_t_may_differ_only_by_rounding(run, file, factor, status):
     assert audit(run, "L4").exit_status == status
 
 
+def test_a_forged_summary_casts_no_blame_on_the_table_that_repeats_it(run):
+    performance = tclearn.load_run(run).summary["performance"]
+    performance["scores"][0]["score"] //= 2
+    edit_json(run / "run.json", "performance", performance)
+    assert [finding.file for finding in audit(run, "L4").findings] == ["run.json"]
+
+
 def test_a_turned_class_is_a_remark_only_if_other_kernels_moved_a_score(run, monkeypatch):
     table = run / "test-set" / "predictions.csv"
     table.write_bytes(table.read_bytes().replace(b"benign,benign", b"benign,malignant", 1))

@@ -58,6 +58,7 @@ def test_a_reader_sees_the_fork_and_explores_its_blocks(browser, file, width):
         expect(page.locator("[data-chart=fork-quorums]")).to_be_in_viewport(ratio=1)
         assert page.evaluate("document.documentElement.scrollWidth") <= width
 
+        page.locator("#ledger summary").click()
         block = page.locator("#explorer article:visible")
         expect(block).to_contain_text("Block 1, branch 1: accepted model")
         expect(block).to_contain_text("hospital-5, FORK")
@@ -82,6 +83,7 @@ def test_a_reader_sees_the_fork_and_explores_its_blocks(browser, file, width):
 def test_a_reader_follows_a_block_to_its_messages_and_steps_to_the_fork(browser, file, width):
     with opened(browser, file, viewport={"width": width, "height": 720}) as window:
         page = window.page
+        page.locator("#messages summary").click()
         diagram = page.locator(".sequence:visible")
         said = diagram.locator(".narration")
         expect(diagram.locator("h3")).to_have_text("Slot 1: the fork")

@@ -42,6 +42,7 @@ def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
     page = study_page(load_study(make_study(tmp_path, threshold_results())))
     assert [number.value for number in page.numbers] == ["3 of 7"]
     assert page.story == "Theory predicts the same."
+    assert page.opens_with_verdict
     assert page.picture == one(threshold_parts(threshold_results()))
     assert collect_charts(page).count(page.picture) == 1
     assert describe_finding(typed(quantile_results())) == (

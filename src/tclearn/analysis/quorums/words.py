@@ -188,7 +188,8 @@ def as_json(report: QuorumAnalysis) -> dict[str, Any]:
 def _describe_size(report: QuorumAnalysis) -> str:
     return (
         f"{report.graph.source}: {plural(len(report.graph.members), 'node')},"
-        f" {len(report.satisfiable)} of them in some quorum, {len(report.core)} in the core."
+        f" {len(report.satisfiable)} of them in some quorum, {len(report.core)} in the core"
+        " (the nodes that depend on each other)."
     )
 
 
@@ -250,7 +251,10 @@ def _describe_minimum(begin: str, minimum: Minimum, count: int, names: Names) ->
 def _describe_top_tier(report: QuorumAnalysis, names: Names) -> str:
     least = "" if report.quorums.complete else "at least "
     tier = report.top_tier
-    return f"The top tier has {least}{plural(len(tier), 'node')}: {_join_names(tier, names)}."
+    return (
+        f"The top tier (the members of minimal quorums) has {least}{plural(len(tier), 'node')}:"
+        f" {_join_names(tier, names)}."
+    )
 
 
 def _describe_family(title: str, family: SetFamily, names: Names) -> str:

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 _NOT_SIMULATED = "The simulation was not rerun, because {}. Its timing was not compared."
 _STEP_LIMIT_UNCHECKED = (
-    "The step limit, if any, was taken from the genesis block; --level L5 checks it."
+    "The step limit (the largest update allowed) was not recomputed; --level L5 does that."
 )
 
 

@@ -6,7 +6,7 @@ Source: docs/spec/recomputation.md, results beside the ledger.
 """
 
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -99,9 +99,11 @@ def check_test_scores(
         on_test=score_held_out(coalition, weights),
         rounding=ResultRounding(inputs, file),
     )
-    model.report(SUMMARY_FILE, model.compare_summary(stated))
+    is_summary_false = model.report(SUMMARY_FILE, model.compare_summary(stated))
     are_compared = [
-        model.check_table(run, name, stated.performance) for name in (SCORES_FILE, PREDICTIONS_FILE)
+        # This table repeats the summary, so a false summary would cast blame on an intact table.
+        not is_summary_false and model.check_table(run, SCORES_FILE, stated.performance),
+        model.check_table(run, PREDICTIONS_FILE, stated.performance),
     ]
     checked = "test scores and predictions" if all(are_compared) else f"scores in {SUMMARY_FILE}"
     tally.stated = _STILL_UNVERIFIED.format(checked)
@@ -145,17 +147,22 @@ class _FinalModel:
     def _reported(self) -> str:
         return self.inputs.coalition.plan.reported_score
 
-    def report(self, file: str, mismatches: Iterable[Mismatch]) -> None:
-        """Report the first difference of a file that no other machine explains, or else any."""
+    def report(self, file: str, mismatches: Iterable[Mismatch]) -> bool:
+        """Report the first difference of a file that no other machine explains, or else any.
+
+        Returns:
+            Whether the file is proven false.
+        """
         explained = None
         for mismatch in mismatches:
             if not self._may_be_machine_dependent(file, mismatch):
                 causes = innocent_causes(without_environment(self.inputs))
                 report_mismatch(file, mismatch, causes, self.tally)
-                return
+                return not causes
             explained = explained or mismatch
         if explained is not None:
             report_mismatch(file, explained, innocent_causes(self.inputs), self.tally)
+        return False
 
     def _may_be_machine_dependent(self, file: str, mismatch: Mismatch) -> bool:
         if not self.inputs.other_environment:
@@ -265,7 +272,8 @@ class _FinalModel:
             # A stored table may lack the columns that repeat the scores as fractions.
             width = None if b"_fraction" in table.partition(b"\n")[0] else len(SCORE_COLUMNS)
             ours = csv_text(row[:width] for row in tabulate_scores(stated.scores))
-            yield from compare_csv(ours.encode(), table)
+            for mismatch in compare_csv(ours.encode(), table):
+                yield replace(mismatch, path=(f"as in {SUMMARY_FILE}, {mismatch.place}",))
         else:
             metric = Metric(self._reported, self._reported)
             cohort = self.inputs.coalition.cohort

@@ -13,11 +13,13 @@ from ..command import Commands, command, group
 class _DefaultsToOf(Commands):
     """Reads ``quorums FILE`` as ``quorums of FILE``."""
 
-    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Insert the missing command."""
+    def make_context(
+        self, info_name: str | None, args: list[str], parent: Any = None, **extra: Any
+    ) -> Any:
+        """Run ``of`` under the group's name, so that a usage line shows what the user typed."""
         if args and args[0] not in {*self.commands, "-h", "--help"}:
-            args = ["of", *args]
-        return super().parse_args(ctx, args)
+            return self.commands["of"].make_context(info_name, args, parent, **extra)
+        return super().make_context(info_name, args, parent, **extra)
 
 
 commands = group(

@@ -44,6 +44,12 @@ GROUPS_MAX: Final = 100
 _HASH: Final = re.compile(r"(?<![\w.])(?=\d*[a-f])(?:[0-9a-f]{16}){1,4}\b")
 """A whole or shortened digest, but no long number."""
 _HASH_DIGITS: Final = 8
+_RECOMPUTED: Final = {
+    "recomputed": {"validations": "validation", "trainings": "training"},
+    "compared, adding up all replicas": {"verdicts": "verdict", "blocks": "block"},
+    "skipped": {"verdicts_skipped": "verdict", "trainings_skipped": "training"},
+}
+"""The noun for each counter of the levels L4 and L5, under the heading of its clause."""
 
 MEANINGS: Mapping[Judgement, str] = {
     Judgement.VALID: "Every requested check passed, and nothing is missing.",
@@ -181,14 +187,11 @@ def describe_extra_checks(report: AuditReport) -> Iterator[str]:
 
 def _describe_recomputed(counts: Mapping[str, int]) -> str:
     """Say how much the levels L4 and L5 have computed again, and how much they have skipped."""
-    done: list[str] = []
-    skipped: list[str] = []
-    for name, count in counts.items():
-        noun, _, is_skipped = name.partition("_")
-        if count:
-            (skipped if is_skipped else done).append(plural(count, noun.removesuffix("s")))
-    sentence = f"recomputed: {', '.join(done) or 'nothing'}"
-    return f"{sentence}; skipped: {', '.join(skipped)}" if skipped else sentence
+    clauses = []
+    for heading, nouns in _RECOMPUTED.items():
+        if parts := [plural(counts[key], noun) for key, noun in nouns.items() if counts.get(key)]:
+            clauses.append(f"{heading}: {', '.join(parts)}")
+    return "; ".join(clauses) or "recomputed: nothing"
 
 
 def _describe_distances(report: AuditReport) -> str:

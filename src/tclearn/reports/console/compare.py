@@ -20,14 +20,15 @@ LEGEND = (
     "validation set, and L a hospital's local one"
 )
 DESIGN_LEGEND = (
-    "Attackers, crashes and absences count the fewest hospitals that can fork the ledger, halt it, "
-    "or stop training. One attacker may suffice to poison the model. T is a run's test set. Each "
-    "score rests on one seed, and T may differ between runs."
+    "The table gives the fewest hospitals that can fork the ledger by attacking, halt it by "
+    "crashing, or stop training by dropping out. One attacker may suffice to poison the model. "
+    "T is a run's test set. Each score rests on one seed, and T may differ between runs."
 )
 _HEADINGS = {
     "heights": "blocks",
     "nodes caught": "hospitals accused in the run",
     "liars to fork": "attackers to fork",
+    "absences to stop training": "dropouts to stop training",
     "failed checks": "failed invariants",
     "rounds undecided": "empty rounds with a candidate",
     "rounds without a candidate": "empty rounds without a candidate",
@@ -93,7 +94,7 @@ def comparison_table(comparison: Comparison) -> Table:
 
 def design_table(comparison: Comparison, runs: slice = slice(None)) -> Table:
     """Tabulate the key facts for choosing between runs, below the settings that differ."""
-    settings = comparison.sections.get("scenario", ())
+    settings = _list_settings(comparison)
     lines = comparison.sections.get("design", ())
     if len(settings) <= _SETTINGS_MAX:
         lines = (*settings, *lines)
@@ -102,6 +103,12 @@ def design_table(comparison: Comparison, runs: slice = slice(None)) -> Table:
         name_runs(comparison.runs), _NAMES_WIDTH // min(len(comparison.runs), _COLUMNS_MAX)
     )
     return Table(("", *names[runs]), rows, key="design")
+
+
+def _list_settings(comparison: Comparison) -> list[ComparisonRow]:
+    """The settings that differ, without the expectations: they follow the other settings."""
+    rows = comparison.sections.get("scenario", ())
+    return [row for row in rows if not row.name.startswith("expect.")]
 
 
 def describe_failures(comparison: Comparison) -> str:
@@ -141,7 +148,7 @@ def _parts(comparison: Comparison, *, verbose: bool) -> Iterator[Part]:
     else:
         for first in range(0, len(comparison.runs), _COLUMNS_MAX):
             yield from (design_table(comparison, slice(first, first + _COLUMNS_MAX)), "")
-        keys = dict.fromkeys(row.name.partition(".")[0] for row in comparison.sections["scenario"])
+        keys = dict.fromkeys(row.name.partition(".")[0] for row in _list_settings(comparison))
         yield Paragraph(f"Settings that differ: {', '.join(keys) or 'none'} (see --verbose).")
     yield Paragraph(dim(DESIGN_LEGEND))
 

@@ -83,7 +83,7 @@ def log_output(replica: Path) -> Output:
             )
         )
 
-    columns = ("block", "outcome", "proposer", "content", "accept", "proposed", "core hash")
+    columns = ("block", "outcome", "proposer", "content", "accept", "proposed", "block hash")
     legend = "'accept' counts the hospitals whose verdict in the block accepts its candidate"
     parts: list[Part] = [Table(columns, rows), "", legend, _SCORE_LEGEND]
     if proven := [row["proof"] for row in blocks if row["proof"]]:
@@ -206,11 +206,13 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
     facts += [("time", seconds(core.time_us)), *_body_facts(entry.block, run), *_proof_facts(entry)]
     if is_decided:
         signers = list_hospitals(vote.node for vote in seal.votes) or "nobody"
-        facts.append(("certificate", f"{signers} signed this outcome, whatever their verdicts"))
+        facts.append(
+            ("certificate", f"{signers} confirmed the outcome, even if they were outvoted")
+        )
 
     where = f"{quote_word(str(entry.record.file))} at byte {entry.record.offset}"
     facts += [
-        ("core hash", entry.core_hash.hex()),
+        ("block hash", entry.core_hash.hex()),
         ("previous", core.prev.hex()),
         ("stored in", f"{where}, {len(entry.record.payload)} bytes"),
     ]
@@ -355,7 +357,7 @@ def inclusion_output(proven: ProvenRecord) -> Output:
     """Show what a valid inclusion proof establishes."""
     core = proven.block.core
     claim = (
-        f": the {core.type} block at height {core.height}, core hash {proven.core_hash.hex()}, is "
+        f": the {core.type} block at height {core.height}, hash {proven.core_hash.hex()}, is "
         f"in the log of {proven.owner}"
     )
     checked = (

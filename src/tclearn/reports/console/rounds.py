@@ -14,6 +14,8 @@ from tclearn.simulation.runs.summary_parts.accounts import describe_loss
 from tclearn.simulation.runs.summary_parts.norm_proofs import proven_words
 from tclearn.simulation.runs.summary_parts.performance import name_metric
 
+from .verdicts import REASONS
+
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.outcome import RoundRow
 
@@ -90,7 +92,7 @@ def _explain_empty_block(row: "RoundRow", scenario: Scenario) -> str:
     if row.ends_round:
         return ""
     if row.round_count >= scenario.rounds:
-        return "training was already over, so no round was lost"
+        return "all rounds were done, but the ledger was not yet closed"
     return "no round was lost"
 
 
@@ -137,10 +139,10 @@ def _describe_verdicts(row: "RoundRow") -> Iterator[str]:
 def _group_members(row: "RoundRow") -> Iterator[tuple[int, str]]:
     """Account for every member: it accepted, rejected, or has no verdict in the block."""
     yield row.accept_count, "accept"
-    objections = _OBJECTIONS if row.label == POSTPONED else {}
+    explanations = _OBJECTIONS if row.label == POSTPONED else REASONS
     for reason, count in row.reject_reasons.items():
         if reason not in _SETS:
-            yield count, f"reject: {objections.get(reason, reason)}"
+            yield count, f"reject: {explanations.get(reason, reason)}"
         elif needed := row.needed_scores.get(reason):
             score = row.global_score if reason == "global-score" else None
             yield count, f"reject: {_describe_shortfall(score, needed)} on {_SETS[reason]}"

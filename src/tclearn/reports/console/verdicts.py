@@ -13,12 +13,17 @@ from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score, format_scores
 
-_REASONS: Final[Mapping[str, str]] = {
+REASONS: Final[Mapping[str, str]] = {
     "global-score": "the shared validation score is too low",
     "local-score": "the local validation score is too low",
     "global-claim": "the claimed validation score is not the measured one",
     "too-far": "the update's norm is too large",
     "own-check": "a custom check failed",
+    "not-finite": "the model has NaN or infinite weights",
+    "shape": "the model has the wrong shape",
+    "malformed": "the model file is malformed",
+    "file-digest": "the model file is not the proposed one",
+    "tensor-digest": "the weights are not the proposed ones",
 }
 """Explanations of the reasons in signed verdicts whose names are not self-explanatory."""
 _IN_COLUMNS: Final = frozenset({*THRESHOLDS, *THRESHOLDS.values()})
@@ -35,7 +40,7 @@ def count_verdicts(verdicts: Sequence[VerdictSeal], absent: Sequence[NodeId] | N
     reasons = Counter(verdict.reason for verdict in on_candidate if not verdict.accept)
     counts = [f"{len(on_candidate) - reasons.total()} accepted"]
     counts += [
-        f"{count} rejected ({_REASONS.get(why, why)})" for why, count in reasons.most_common()
+        f"{count} rejected ({REASONS.get(why, why)})" for why, count in reasons.most_common()
     ]
     if waiting_count := len(verdicts) - len(on_candidate):
         counts.append(f"{waiting_count} had no proposal in time")

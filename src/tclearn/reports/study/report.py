@@ -140,7 +140,8 @@ def study_page(study: StudyResults) -> Page:
         story=describe_finding(results, omits_numbers=True, stated=footnote),
         description=results.description,
         verdict=_judge(results),
-        opens_with_verdict=has_failure_curves(results),  # such a study has no key numbers
+        # Failure curves have no key numbers, and the story of thresholds refers to the verdict.
+        opens_with_verdict=has_failure_curves(results) or bool(results.thresholds),
         facts=tuple(list_facts(results)),
         sections=tuple(sections),
         repeat=tuple(_read_provenance(study)),

@@ -85,6 +85,7 @@ def judge_learning(rounds: Sequence[LostRound | None]) -> InvariantFinding:
     if violation is None:
         return InvariantFinding(Status.HELD, reason)
     reason += (
-        f"; the limit of {violation.streak_max} in a row was exceeded at block {violation.slot}"
+        f"; this invariant allows {violation.streak_max} in a row, "
+        f"which was exceeded at block {violation.slot}"
     )
     return InvariantFinding(Status.VIOLATED, reason, violation.time_us)

@@ -16,7 +16,7 @@ from .performance import name_metric
 
 BASELINE_NAMES: Final = {
     "local": "local training",
-    "local_with_global": "local training that includes G",
+    "local_with_global": "local training with shared data",
     "pooled": "pooled training",
 }
 """The words for each baseline, by its key in a run's test scores."""
@@ -88,13 +88,12 @@ def describe_gain(gain: Gain) -> str:
     lead = gain.total.joining
     if lead.gain is None:
         return f"unknown: no site has enough test patients for the {gain.metric}"
-    subject = "site" if gain.sites else "hospital"
     rival = name_rival(gain)
     interval = "too few patients" if lead.interval is None else f"95 % CI {_describe_ends(lead)}"
     amount = f"{_points(lead.gain)} points ({interval})"
     text = {
         "gains": f"{amount} over {rival}",
-        "loses": f"a {subject} loses against {rival}; {amount}",
+        "loses": f"the coalition loses against {rival}; {amount}",
         "cannot tell": f"no clear gain over {rival}; {amount}",
     }[lead.answer]
     if lead.answer == "cannot tell" and lead.interval is not None and lead.interval[0] > 0:
@@ -145,7 +144,7 @@ def describe_rival(gain: Gain) -> str:
 def gain_rows(gain: Gain) -> Lines:
     """Yield the line on the mean gain, and one on the single sites, which a mean can hide."""
     is_mean = gain.sites and gain.total.joining.answer != "cannot tell"
-    yield "gain", ("on average, " if is_mean else "") + describe_gain(gain)
+    yield "gain", ("over all test patients, " if is_mean else "") + describe_gain(gain)
     count = gain.trained_counts.get(_find_rival(gain), gain.hospital_count)
     if count < gain.hospital_count:
         yield Detail(
@@ -169,11 +168,9 @@ def _describe_sites(sites: Sequence[GainRow]) -> str:
 def tabulate_gain(gain: Gain, hidden_sites: Container[str | None] = ()) -> Table:
     """The table of the sites together, and then of each one; it fits a terminal of 80 columns."""
     scored_count = sum(row.gain is not None for row in gain.sites)
-    total_name = "site mean"
+    total_name = "all sites"
     if scored_count != gain.hospital_count:
         total_name = f"{scored_count} of {gain.hospital_count}"
-    elif gain.metric == "r2":
-        total_name = "all sites"  # their errors are pooled, so it is no mean of the rows below
     rows = [
         (
             total_name if row.site is None else row.site,
@@ -194,7 +191,8 @@ def tabulate_gain(gain: Gain, hidden_sites: Container[str | None] = ()) -> Table
         shortens_names=True,
         title=f"Who gains: {name_metric(gain.metric)} in {unit}, on each site's own test patients",
         about=f"The gain is the coalition's lead over {describe_rival(gain)}. "
-        "'with G' also trains on the shared set, and 'constant' always gives the same answer.",
+        "The first row weights the sites by their rows. 'with G' also trains on the shared set, "
+        "and 'constant' always gives the same answer.",
     )
 
 
