@@ -223,3 +223,10 @@ def test_only_split_finds_the_fork_outside_the_core_as_the_whole_report_does():
     answer = called("quorums", case, "--only", "split")[1]
     assert answer.startswith("1 of these 5")
     assert answer in called("quorums", case)[1]
+
+
+@pytest.mark.parametrize("words", [("quorums",), ("quorums", "of")])
+def test_a_usage_line_names_the_command_as_it_was_typed(words):
+    done = tclearn(*words, "quickstart", "--verbose")
+    assert done.returncode == 2
+    assert done.stderr.startswith(f"Usage: tclearn {' '.join(words)} [OPTIONS]")

@@ -219,6 +219,12 @@ def test_a_block_accounts_for_every_member():
     assert line.endswith("8 of 12 accept; 3 reject: below 70.0 % to 80.0 % on L; 1 not heard")
 
 
+@pytest.mark.parametrize("reason", ["too-far", "not-finite", "global-claim", "own-check"])
+def test_a_rejection_is_explained_without_its_code(reason):
+    row = RoundRow(1, RecordType.REJECTED, "a", (), None, None, 0, {reason: 4}, 4, 0)
+    assert reason not in strip_styles(round_line(row, load("quickstart")).text)
+
+
 def test_a_narrow_rejection_shows_the_digits_that_decided_it():
     block = (1, RecordType.REJECTED, "a", (), 626_553, None, 0, {"global-score": 4}, 4, 0)
     row = RoundRow(*block, member_count=4, needed_scores={"global-score": (626_961, 626_961)})

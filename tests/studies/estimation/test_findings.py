@@ -288,7 +288,8 @@ def test_a_study_is_data_frames(tmp_path: Path) -> None:
     assert len(study.cells) == 5
     assert list(study.probes["violations"][:3]) == [0, 0, 3]
     assert study.thresholds["note"][0] == (
-        "no violation in 60 runs, 1 distinct run with 1 faulty; first violation: --show 0001-f002 0"
+        "no violation in 60 runs with up to 1 faulty; with exactly 1, all runs were identical; "
+        "first violation: --show 0001-f002 0"
     )
     assert len(study.replications) == study.cells["replications"].sum()
     assert set(study.replications["adversary"]) == {"two-faced", "silent"}

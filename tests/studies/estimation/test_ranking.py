@@ -186,7 +186,7 @@ def test_conditions_with_one_finding_share_its_sentence():
 @pytest.mark.parametrize(
     ("gaps", "outranked", "words"),
     [
-        ((1, 1.1), [], "the evidence is too weak for other patients"),
+        ((1, 1.1), [], "with other patients, the order might differ"),
         ((1, 9), ["0003"], "only the lead over"),
         ((8, 9), ["0002", "0003"], "the lead carries over to other patients"),
     ],

@@ -238,13 +238,22 @@ def _describe_failures(
     if bounds.held is not None:
         count = sum(probe.count for faulty, probe in probes.items() if faulty <= bounds.held)
         last = probes[bounds.held]
-        limit = limit_words(last.at_most, last.distinct)
-        words.append(f"no violation in {count} runs, {limit} with {bounds.held} faulty")
+        words.append(f"no violation in {count} runs with up to {bounds.held} faulty")
+        words.append(f"with exactly {bounds.held}, {_describe_evidence(last)}")
     if bounds.broken is not None:
         cell = family.cell(bounds.broken).id
         first = probes[bounds.broken].first
         words.append(f"first violation: --show {cell} {first}")
     return "; ".join(words)
+
+
+def _describe_evidence(probe: ProbeCounts) -> str:
+    """Say how much the runs without a failure show: runs that repeat each other add nothing."""
+    if shows_limit(probe.at_most, probe.distinct):
+        return f"the failure rate is {limit_words(probe.at_most, probe.distinct)}"
+    if (probe.distinct or 0) <= 1:
+        return "all runs were identical"
+    return f"there were {probe.distinct} different runs"
 
 
 def shows_limit(at_most: float | None, distinct: int | None) -> TypeGuard[float]:

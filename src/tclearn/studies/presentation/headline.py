@@ -216,7 +216,9 @@ def _name_best(ranking: Ranking) -> str:
         doubt = f"with every seed, {_list_methods(tied)} gave identical scores"
     if not defeats:
         return f"{capitalise(doubt)}."
-    opening = "Under the worst attack on each" if has_attacks else f"Of {len(methods)} methods"
+    opening = (
+        "If each method faces its own worst attack" if has_attacks else f"Of {len(methods)} methods"
+    )
     return f"{opening}, {', and '.join(defeats)}{scope}; {doubt}."
 
 
@@ -237,7 +239,7 @@ def _state_generalisation(ranking: Ranking, beaten: Sequence[Method]) -> str:
         if not measure.has_jackknife:
             return " on these patients (the intervals cover no others)"
     if not beaten_in_general:
-        return f" on these patients (the evidence is too weak for {others})"
+        return f" on these patients (with {others}, the order might differ)"
     if len(beaten_in_general) < len(beaten):
         losers = _list_methods(beaten_in_general)
         return f" on these patients (only the lead over {losers} carries over to {others})"

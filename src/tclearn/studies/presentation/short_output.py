@@ -146,11 +146,11 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
         ]
         if not cells:
             continue
-        count = sum(cell.violations[of]["count"] for cell in cells)
-        runs = plural(sum(cell.replications for cell in results.cells), "run")
+        # No total is given: a share of runs with different settings would not be a rate.
+        runs = plural(sum(cell.violations[of]["count"] for cell in cells), "run")
         replication = cells[0].violations[of]["first"][0]
         command = show_command(directory, cells[0].id, replication)
-        yield bad(name_harm(of, cells)), f" in {count} of {runs}; to see one: {command}"
+        yield bad(name_harm(of, cells)), f" in {runs}; to see one: {command}"
 
 
 def _state_limits(results: StudyFacts) -> Iterator[Text]:
