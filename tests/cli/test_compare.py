@@ -151,9 +151,10 @@ def test_the_facts_of_a_design_follow_from_its_settings(one: Path, tmp_path: Pat
     assert facts["traffic"] == sections["messages"][1].values
 
 
-def test_only_the_details_list_the_expectations_that_follow_from_other_settings(one, other):
-    assert "expect.containment" in compared(one, other)["scenario"]
-    assert "expect" not in tclearn("compare", str(one), str(other)).stdout
+def test_only_the_details_list_the_expectations_that_follow_from_other_settings(one, tmp_path):
+    filtered = recorded(tmp_path, "training.scheme=fedavg", "selection={}")
+    assert "expect.containment" in compared(one, filtered)["scenario"]
+    assert "expect" not in tclearn("compare", str(one), str(filtered)).stdout
 
 
 def test_three_colluders_of_five_can_read_a_masked_update(one, tmp_path):

@@ -119,9 +119,10 @@ def outputs(lines: list[Command], folder: Path) -> Iterator[tuple[Command, list[
         if given is not None:
             done = program(*given, cwd=folder, variables={"COLUMNS": str(COLUMN_COUNT)})
             told = given[0] in ("study", "explore", "threshold", "examples")  # progress or a note
-            assert told or done.stderr == "", done.stderr
+            errors = [] if told else done.stderr.splitlines()
+            assert set(errors) <= set(command.output), done.stderr
             status = command.status = done.returncode
-            yield command, [line.rstrip() for line in done.stdout.splitlines()]
+            yield command, [line.rstrip() for line in (*done.stdout.splitlines(), *errors)]
         elif command.line.startswith("python examples/tamper.py"):
             subprocess.run([sys.executable, *shlex.split(command.line)[1:]], cwd=folder, check=True)
         elif command.line == "echo $?":
@@ -213,7 +214,7 @@ def test_the_readme_has_the_figures_of_its_real_table() -> None:
     (passage,) = re.findall(r".*GUSTO.*", README.read_text("utf-8"))
     (worst,) = re.findall(r"\|fcon\|.*?\|\N{MINUS SIGN}([\d.]+)", results)
     figures = re.findall(r"\d[\d,.]*", passage.replace("FCON 1000", "FCON"))
-    assert figures == [rows, sites, auroc, shortfall, f"{float(worst):.0f}"]
+    assert figures == [rows, sites, auroc, shortfall, f"{float(worst) / 100:.2f}"]
 
 
 @pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))

@@ -216,7 +216,7 @@ def test_a_note_on_a_setting_is_printed_once(tmp_path):
 
 def test_a_single_threshold_is_a_sentence_without_a_table():
     assert words(summarise_case("adversaries")).startswith(
-        "A fork takes 2 of 4 hospitals; theory predicts the same. fork in 1 of"
+        "A fork takes 2 of 4 hospitals; theory predicts the same. fork in 1 run;"
     )
 
 
