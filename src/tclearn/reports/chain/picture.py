@@ -59,8 +59,8 @@ def draw_chain(tree: ChainTree, annotations: Annotations = NO_ANNOTATIONS) -> Ma
         legend["Verdicts"] = _explain_verdicts(tree)
     if any(label_left_out(block, annotations) for block in blocks):
         legend[LEFT_OUT.capitalize()] = (
-            "The hospital's own update was filtered out, refused or late, so it is not in the "
-            "model. This also happens to honest hospitals."
+            "The hospital's own update is not in the model, for example because it was filtered "
+            "out, refused or late. This also happens to honest hospitals."
         )
     if open_slot is not None and open_slot.states:
         legend[f"Last column{UNAUDITED_SIGN}"] = (
