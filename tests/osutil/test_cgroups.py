@@ -1,15 +1,19 @@
 """The default number of workers in containers and batch jobs, on a host with 64 processors."""
 
+from contextlib import closing
+
 import pytest
 
 from tclearn import system
 from tclearn.osutil import cgroups
+from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.workers import default_worker_count
 
 GIB = 2**30
 ALL = min(64, system.WORKERS_MAX)
 VERSION_1 = "5:memory:/docker/a\n4:cpu,cpuacct:/docker/a\n1:name=systemd:/a:b"
 PERIOD = {"cpu/cpu.cfs_period_us": 100_000}
+SLURM_VARIABLES = "SLURM_CPUS_PER_TASK", "SLURM_CPUS_ON_NODE"
 CASES = {
     "no /proc": (None, {}, ALL),
     "no limit": ("0::/", {"cpu.max": "max 100000", "memory.max": "max"}, ALL),
@@ -27,6 +31,8 @@ CASES = {
 
 @pytest.mark.parametrize("case", CASES)
 def test_the_workers_fit_the_limits(case, tmp_path, monkeypatch):
+    for name in SLURM_VARIABLES:
+        monkeypatch.delenv(name, raising=False)
     groups, limits, expected = CASES[case]
     files = {f"sys/fs/cgroup/{name}": content for name, content in limits.items()}
     if groups is not None:
@@ -37,3 +43,17 @@ def test_the_workers_fit_the_limits(case, tmp_path, monkeypatch):
     monkeypatch.setattr(cgroups, "_ROOT", tmp_path)
     monkeypatch.setattr(system, "count_processors", lambda: 64)
     assert default_worker_count() == expected
+
+
+@pytest.mark.parametrize(
+    ("per_task", "on_node", "expected"),
+    [("4", "16", 4), ("", "16", 16), ("1", "", 1), ("999", "", ALL), ("0", "2(x3)", ALL)],
+)
+def test_slurms_grant_limits_only_the_default(per_task, on_node, expected, tmp_path, monkeypatch):
+    monkeypatch.setattr(cgroups, "_ROOT", tmp_path)
+    monkeypatch.setattr(system, "count_processors", lambda: 64)
+    for name, value in zip(SLURM_VARIABLES, (per_task, on_node), strict=True):
+        monkeypatch.setenv(name, value)
+    assert default_worker_count() == expected
+    with closing(EngineChoice(workers=20).start()) as engine:
+        assert engine.capacity == 40
