@@ -63,6 +63,17 @@ def borrowed_settings() -> Iterator[None]:
                 _SAVED_SETTINGS.undo.close()
 
 
+@contextmanager
+def settings_restored() -> Iterator[None]:
+    """Undo any changes to torch's settings that a caller's function makes during a call."""
+    with ExitStack() as undo:
+        undo.callback(pin_torch)
+        if "torch" in sys.modules:
+            _save_torch(undo)
+        with _default_modes():
+            yield
+
+
 def pin_torch() -> None:
     """Give torch one thread and deterministic algorithms, if it is loaded."""
     if "torch" not in sys.modules:

@@ -273,8 +273,9 @@ def test_an_interrupt_before_the_first_row_advises_the_whole_command(monkeypatch
     monkeypatch.setattr(ThresholdProgress, "working", interrupt)
     done = tclearn("threshold", "small.yaml")
     assert done.returncode == 130
-    assert "repeat the command" in done.stderr
-    assert "--resume" not in done.stderr
+    advice = "to resume: tclearn threshold small.yaml --out studies/small-threshold --resume"
+    assert advice in done.stderr
+    assert "tclearn study" not in done.stderr
 
 
 @pytest.mark.parametrize("words", [("--margin", "-1"), ("--margin", "nan"), ("--seeds", "0")])

@@ -3,7 +3,7 @@
 `import tclearn` loads this module, so each function imports what it needs only when it is called.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal
 
@@ -21,6 +21,7 @@ def run(
     site: str | None = None,
     patient: str | None = None,
     workers: int | None = None,
+    on_result: Callable[[dict[str, Any]], object] | None = None,
     allow_code: bool = False,
 ) -> "lazy.RunResult":
     """Run a scenario, and return its results.
@@ -40,6 +41,9 @@ def run(
         patient: The column of patient ids in `data`.
         workers: The number of worker processes, which does not affect the results. By default,
             a large model uses one per CPU, and a small one trains in this process.
+        on_result: A function that gets each block's row of `rounds`, as a dictionary, when the
+            block is decided. If it raises an exception, the run stops as after Ctrl-C, and then
+            raises that exception.
         allow_code: Whether the Python files that the scenario names may run.
 
     Raises:
@@ -63,7 +67,7 @@ def run(
     roles = {"label": label, "site": site, "patient": patient}
     with library_call(allow_code=allow_code):
         place = None if out is None else Path(out)
-        return run_from_source(scenario, place, settings, seed, data, roles, workers)
+        return run_from_source(scenario, place, settings, seed, data, roles, workers, on_result)
 
 
 def check(
@@ -114,6 +118,7 @@ def study(
     workers: int | None = None,
     scheduler: "lazy.Scheduler | None" = None,
     quick: bool = False,
+    on_result: Callable[[dict[str, Any]], object] | None = None,
     allow_code: bool = False,
 ) -> "lazy.StudyResults":
     """Run or resume a study, and return its results.
@@ -130,6 +135,9 @@ def study(
         workers: Local processes; by default one per CPU.
         scheduler: Compute on a Dask cluster instead: its address, scheduler file or `Client`.
         quick: Stop after the first passes, with provisional thresholds.
+        on_result: A function that gets each row of `replications`, as a dictionary, once it is
+            certain to be in the result. A resumed study also passes its stored rows. Exceptions
+            are treated as in `run`.
         allow_code: Whether the Python files that the study names may run.
 
     Raises:
@@ -150,7 +158,16 @@ def study(
     with library_call(allow_code=allow_code):
         place = None if out is None else Path(out)
         return run_study_from_source(
-            name, place, settings, seed, workers, quick, scheduler=scheduler, data=data, roles=roles
+            name,
+            place,
+            settings,
+            seed,
+            workers,
+            quick,
+            scheduler=scheduler,
+            data=data,
+            roles=roles,
+            on_result=on_result,
         )
 
 
@@ -168,6 +185,8 @@ def threshold(
     site: str | None = None,
     patient: str | None = None,
     workers: int | None = None,
+    scheduler: "lazy.Scheduler | None" = None,
+    resume: bool = False,
     allow_code: bool = False,
 ) -> "lazy.FaultTolerance":
     """Find how many attackers it takes to spoil the model, halt the ledger or fork it.
@@ -175,7 +194,7 @@ def threshold(
     Args:
         scenario: See `run`. Its `poison` faults join the search, and other faults are left out.
         out: The directory to write; by default ``studies/NAME-threshold``. If it exists, the next
-            free number is used.
+            free number is used, unless `resume` is true.
         margin: The tolerated drop of the score on T, in points.
         seeds: The training runs behind each mean score; by default 5 to 80, as needed.
         quick: Give a provisional answer from a few attacks and runs.
@@ -186,10 +205,14 @@ def threshold(
         site: The site column of `data`; each site becomes a hospital.
         patient: The column of patient ids in `data`.
         workers: Local processes; by default one per CPU.
+        scheduler: See `study`.
+        resume: Continue the measurement in `out`, or start it there if there is none. Without
+            `out`, continue the newest one in ``studies``.
         allow_code: Whether the Python files that the scenario names may run.
 
     Raises:
         ScenarioError: The scenario is invalid, or cannot be studied.
+        StudyError: The directory contains another measurement, or the cluster cannot be used.
         StoreError: The results cannot be written.
 
     Examples:
@@ -214,6 +237,8 @@ def threshold(
             seeds,
             workers,
             quick=quick,
+            scheduler=scheduler,
+            resume=resume,
             data=data,
             roles=roles,
         )

@@ -4,10 +4,11 @@ import os
 import re
 import signal
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import contextmanager, nullcontext, suppress
+from functools import partial
 from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, Final
 
 from tclearn.config.overrides.python_overrides import Settings, to_cli_settings
 from tclearn.config.overrides.seed_setting import with_seed
@@ -21,18 +22,24 @@ from tclearn.loading.scenario import announce_notes, scenario_from
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.engines.engine import Scheduler
+from tclearn.osutil.heartbeat import Status, heartbeat
 from tclearn.osutil.portable_names import default_path
-from tclearn.osutil.signals import Stop, stop_on_signal, write_stderr
+from tclearn.osutil.signals import stop_on_signal, write_stderr
 from tclearn.simulation.runs import RUNS_FOLDER
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary_text import repeat_command, strip_directories
 from tclearn.simulation.runs.writing.running import run
 
+from .listener import Listener, OnResult
+
 if TYPE_CHECKING:
     from pandas import DataFrame
 
+    from tclearn.simulation.coalition.outcome import RoundRow
     from tclearn.studies.results import StudyResults
     from tclearn.studies.threshold.result import FaultTolerance
+
+_STOPPING: Final = "stopping after the current event"
 
 
 def run_from_source(
@@ -43,6 +50,7 @@ def run_from_source(
     data: "DataFrame | None" = None,
     roles: Mapping[str, str | None] = MappingProxyType({}),
     workers: int | None = None,
+    on_result: OnResult | None = None,
 ) -> RunResult:
     """Run a scenario in an unused folder. `tclearn.run` describes the arguments.
 
@@ -50,10 +58,19 @@ def run_from_source(
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
     engine = EngineChoice(workers=workers)
+    listener = Listener(on_result)
     name = _read_name(source, "scenario")
-    with _reserve_folder(
-        out, default_path(RUNS_FOLDER, name), has_frame=data is not None
-    ) as folder:
+
+    def report_block(row: "RoundRow") -> None:
+        from tclearn.simulation.runs.writing.metrics import tabulate_round  # loads torch
+
+        status.step = f"block {row.height}"
+        listener.tell(tabulate_round(row))
+
+    with (
+        heartbeat(Status()) as status,
+        _reserve_folder(out, default_path(RUNS_FOLDER, name), has_frame=data is not None) as folder,
+    ):
         document = read_python_source(source, "scenario", folder)
         if out is not None and folder != out:
             write_stderr(
@@ -76,7 +93,8 @@ def run_from_source(
                 result = run(
                     scenario,
                     folder,
-                    stopping=_catch_signals,
+                    report_block,
+                    stopping=partial(listener.stopping, _STOPPING),
                     repeat=repeat,
                     notes=notes,
                     warn=write_stderr,
@@ -86,6 +104,8 @@ def run_from_source(
         write_stderr(result.anchor_warning)
     if result.stopped_by is not None:
         write_stderr(f"the partial run is in {quote_word(str(result.path))}")
+    listener.raise_if_failed()
+    if result.stopped_by is not None:
         signal.raise_signal(result.stopped_by)
     return result
 
@@ -101,6 +121,7 @@ def run_study_from_source(
     scheduler: Scheduler | None,
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
+    on_result: OnResult | None = None,
 ) -> "StudyResults":
     """Run a study, given in any form; resume it if `out` is not empty."""
     from tclearn.studies.definition.plan import plan_document
@@ -112,13 +133,17 @@ def run_study_from_source(
     )
     from tclearn.studies.storage.store import STUDY_FILE
 
-    from .study import present_study
+    from .study import StudyStatus, present_study
 
-    options: dict[str, object] = {"workers": workers}
+    listener = Listener(on_result)
+    options: dict[str, Any] = {"workers": workers}
     if isinstance(scheduler, str | Path):  # a Dask client has no command-line form
         options |= {"engine": "dask", "scheduler": scheduler}
     default = default_path(STUDIES_FOLDER, _read_name(source, "study"))
-    with nullcontext(out) if out else _reserve_folder(None, default) as folder:
+    with (
+        heartbeat(Status()) as status,
+        nullcontext(out) if out else _reserve_folder(None, default) as folder,
+    ):
         document = read_python_source(source, "study", folder)
         overrides = to_cli_settings(settings, folder)
         if data is None:
@@ -136,7 +161,7 @@ def run_study_from_source(
         for note in planned.notes:
             write_stderr(note)
         try:
-            with stop_on_signal("stopping; finished work is saved") as stop:
+            with listener.stopping("stopping; finished work is saved") as stop:
                 results = run_study(
                     planned,
                     folder,
@@ -145,13 +170,17 @@ def run_study_from_source(
                     engine="local" if scheduler is None else "dask",
                     workers=workers,
                     scheduler=scheduler,
+                    progress=StudyStatus(status),
                     stopped=stop.asked,
                     repeat=repeat,
+                    on_result=None if on_result is None else listener.tell,
                 )
         except StudyInterruptedError:
             write_stderr(f"to resume, call study() again with out={str(folder)!r}")
+            listener.raise_if_failed()
             signal.raise_signal(stop.signal() or signal.SIGINT)
             raise
+    listener.raise_if_failed()
     return present_study(results)
 
 
@@ -165,6 +194,8 @@ def measure_tolerance_of_source(
     workers: int | None,
     *,
     quick: bool,
+    scheduler: Scheduler | None,
+    resume: bool,
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
 ) -> "FaultTolerance":
@@ -172,10 +203,11 @@ def measure_tolerance_of_source(
     from tclearn.studies.running import STUDIES_FOLDER, StudyInterruptedError
     from tclearn.studies.threshold.measuring import measure_tolerance
 
-    from .tolerance import present_tolerance
+    from .tolerance import ThresholdStatus, present_tolerance
 
-    name = _read_name(source, "scenario")
-    with _reserve_folder(out, STUDIES_FOLDER / f"{name}-threshold") as folder:
+    default = STUDIES_FOLDER / f"{_read_name(source, 'scenario')}-threshold"
+    place = nullcontext(out or default) if resume else _reserve_folder(out, default)
+    with heartbeat(Status()) as status, place as folder:
         document = read_python_source(source, "scenario", folder)
         overrides = with_seed(to_cli_settings(settings, folder), seed)
         with _discarding_unused_frame(folder, data):
@@ -186,24 +218,31 @@ def measure_tolerance_of_source(
             write_stderr(warning)
         try:
             with (
-                _catch_signals() as stop,
+                stop_on_signal(_STOPPING) as stop,
                 measure_tolerance(
                     scenario,
-                    folder,
+                    out if resume else folder,
                     margin=margin,
                     seeds=seeds,
                     quick=quick,
                     notes=notes,
+                    resume=resume,
+                    engine="local" if scheduler is None else "dask",
                     workers=workers,
+                    scheduler=scheduler,
+                    progress=ThresholdStatus(status),
                     stopped=stop.asked,
+                    advise=_advise_resuming_threshold,
                 ) as unwritten,
             ):
                 result = present_tolerance(unwritten)
-        except StudyInterruptedError:
+        except StudyInterruptedError as advice:
+            write_stderr(str(advice))
             signal.raise_signal(stop.signal() or signal.SIGINT)
             raise
     if stop.asked():
         write_stderr(repr(result))
+        write_stderr(_advise_resuming_threshold(result.path))
         signal.raise_signal(stop.signal() or signal.SIGINT)
     return result
 
@@ -268,8 +307,8 @@ def _read_name(source: Source, kind: Kind) -> str:
     return name if re.match(NAME_PATTERN, name) else UNNAMED
 
 
-def _catch_signals() -> AbstractContextManager[Stop]:
-    return stop_on_signal("stopping after the current event")
+def _advise_resuming_threshold(folder: Path) -> str:
+    return f"to resume, call threshold() again with out={str(folder)!r}, resume=True"
 
 
 @contextmanager

@@ -1,7 +1,9 @@
 """Progress of long work: a bar on a terminal, an occasional line elsewhere."""
 
+from contextlib import ExitStack
+from threading import RLock
 from time import monotonic
-from typing import Any, Final
+from typing import Any, Final, Self
 
 from rich.console import Console
 from rich.progress import (
@@ -19,12 +21,11 @@ from rich.progress import (
 from tclearn.formatting.humanize import rough_time
 from tclearn.formatting.parts import Part
 from tclearn.formatting.terminal import write
+from tclearn.osutil.heartbeat import SILENCE_MAX_S, Status, heartbeat
 from tclearn.osutil.signals import write_stderr
 
 from .output import console
 
-SILENCE_MAX_S: Final = 60
-"""Without a terminal, the longest time between two progress lines."""
 _SPEED_PERIOD_S: Final = 86_400
 """The window for estimating the remaining time; rich's default of 30 s may contain no round."""
 
@@ -45,6 +46,17 @@ class Bar(Progress):
         self._shows_remaining = any(isinstance(column, TimeRemainingColumn) for column in columns)
         self._prints_lines = not is_animated and not hidden
         self._last_line_s = monotonic()
+        self._line_lock = RLock()
+        self._status = Status(is_quiet=hidden)
+        self._beating = ExitStack()
+
+    def __enter__(self) -> Self:
+        self._beating.enter_context(heartbeat(self._status, self._beat))
+        return super().__enter__()
+
+    def __exit__(self, *error: Any) -> None:
+        with self._beating:
+            super().__exit__(*error)
 
     def tell(self, line: Part) -> None:
         """Print a line or a table above the bar."""
@@ -69,14 +81,25 @@ class Bar(Progress):
         super().advance(task_id, advance)
         self._print_line_if_due(task_id)
 
-    def _print_line_if_due(self, task_id: TaskID) -> None:
-        if self._prints_lines and monotonic() - self._last_line_s >= SILENCE_MAX_S:
+    def _beat(self) -> float:
+        """Print a line although no task has changed; return the seconds until the next is due."""
+        self._print_line_if_due()
+        return max(1, self._last_line_s + SILENCE_MAX_S - monotonic())
+
+    def _print_line_if_due(self, task_id: TaskID | None = None) -> None:
+        """Describe a task, by default the newest, unless the last line is recent."""
+        with self._line_lock:
+            if not self._prints_lines or monotonic() - self._last_line_s < SILENCE_MAX_S:
+                return
             self._last_line_s = monotonic()
-            task = next(task for task in self.tasks if task.id == task_id)
-            done = "" if task.total is None else f", {task.percentage:.0f} %"
-            left_s = task.time_remaining if self._shows_remaining else None
-            left = f", about {rough_time(left_s)} left" if left_s else ""
-            write_stderr(task.description + done + left)
+        details = []
+        for task in [task for task in self.tasks if task_id in (None, task.id)][-1:]:
+            self._status.step = task.description
+            if task.total is not None:
+                details.append(f"{task.percentage:.0f} %")
+            if self._shows_remaining and (left_s := task.time_remaining):
+                details.append(f"about {rough_time(left_s)} left")
+        write_stderr(self._status.describe(*details))
 
 
 def progress_bar(

@@ -9,7 +9,7 @@ from typing import ClassVar, Final, Self
 
 from tclearn import system
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.storage.durability import FILE_MODE, replace_file
+from tclearn.ledger.storage.durability import FILE_MODE, replace_file, without_leftover
 
 NUMBERED_MAX: Final = 10_000
 """The maximum number of numbered directories with one base name."""
@@ -38,6 +38,8 @@ class ResultDirectory:
     lists_lock_file: ClassVar[bool] = False
     """Whether the lock file stays after the lock is released. If not, only a killed writer leaves
     it."""
+    first_file: ClassVar[str] = ""
+    """The file that is written first, and by which resuming recognises the directory."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -110,9 +112,14 @@ class ResultDirectory:
         with self.writing():
             folder = Path(os.path.realpath(self.path))  # "missing/../full" exists once it is made
             entries = folder.iterdir() if folder.exists() else ()
-            entry = next((child for child in entries if child.name != LOCK_FILE), None)
+            entry = next(filterfalse(self.is_leftover, entries), None)
         if entry is not None:
             raise self.occupied(entry.name)
+
+    def is_leftover(self, entry: Path) -> bool:
+        """Whether a writer that was killed before it wrote `first_file` may have left an entry."""
+        is_unfinished = without_leftover(entry.name) == self.first_file != entry.name
+        return is_unfinished or entry.name == LOCK_FILE
 
     def occupied(self, entry: str) -> Exception:
         """Return the error for a directory that already contains this entry."""

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -21,17 +22,25 @@ from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.pinned_files import checkpoints_unchanged
 from tclearn.osutil.directories import iter_numbered_paths
-from tclearn.osutil.engines.engine import Engine, EngineName, Scheduler, WorkersLost
+from tclearn.osutil.engines.engine import (
+    Engine,
+    EngineError,
+    EngineName,
+    Scheduler,
+    find_unsuitable,
+)
 from tclearn.osutil.portable_names import default_path
 
+from .definition.family import Cell
 from .definition.plan import StudyPlan
 from .definition.source import parse, resolved
 from .errors import StudyError
+from .estimation.estimates import Rows
 from .estimation.summary import summarise
 from .execution.cell import software_versions
 from .execution.task import merge_inputs
 from .exports import write_exports
-from .results import StudyResults
+from .results import StudyResults, tabulate_replication
 from .results_schema import StudyFacts
 from .scheduling.checking import check_cells
 from .scheduling.engine import open_engine
@@ -39,7 +48,7 @@ from .scheduling.passes import list_passes, run_pass
 from .scheduling.scheduler import Progress, execute_plan
 from .storage.identity import compute_identity, differences, digest_tasks
 from .storage.kept_inputs import collect_inputs
-from .storage.kernels import KernelRecord, KernelsDifferError
+from .storage.kernels import KernelRecord
 from .storage.revision import read_task_digests, revise
 from .storage.store import (
     RESULTS_FILE,
@@ -52,7 +61,7 @@ from .storage.store import (
 
 STUDIES_FOLDER = Path("studies")
 """Where studies go unless ``--out`` says otherwise."""
-_TRANSIENT = (OSError, StoreError, WorkersLost, InputChangedError, KernelsDifferError)
+_TRANSIENT = (OSError, StoreError, EngineError, InputChangedError)
 """Failures after which resuming may succeed, as it may after a lack of memory."""
 
 
@@ -97,6 +106,8 @@ def run_study(
     progress: Progress | None = None,
     stopped: Callable[[], bool] = lambda: False,
     repeat: str = f"tclearn study {STUDY_FILE}",
+    advice: str | None = None,
+    on_result: Callable[[dict[str, Any]], None] | None = None,
 ) -> StudyResults:
     """Compute the missing replications of a study, and write its results.
 
@@ -104,6 +115,7 @@ def run_study(
         planned: The study.
         out: Its directory; by default a new one in `STUDIES_FOLDER`.
         resume: Continue in a directory that holds this study, or a version with some of its cells.
+            If `out` is missing or empty, the study starts there.
         quick: Stop after the first passes, with provisional thresholds.
         engine: Local processes or Dask by name, or a running engine, which is left open.
         workers: The number of local processes; by default one per CPU.
@@ -111,6 +123,8 @@ def run_study(
         progress: Notified of finished work.
         stopped: Polled; the study stops as soon as it returns True.
         repeat: The command that reproduces the study, for ``study.json`` and for messages.
+        advice: How to resume, if the study is a part of other work.
+        on_result: Receives each row of `StudyResults.replications`, whether computed or stored.
 
     Raises:
         StudyInterruptedError: `stopped` returned True. Finished replications are kept.
@@ -148,8 +162,10 @@ def run_study(
         if isinstance(engine, str):
             engine = stack.enter_context(open_engine(engine, workers, scheduler))
         # The directory is found first and changed last, so that a refused study leaves no trace.
-        stored = stack.enter_context(_find_resumable(out, planned, record)) if resume else None
-        if stored is None and out is not None:
+        stored = _find_resumable(out, planned, record) if resume else None
+        if stored is not None:
+            stack.enter_context(stored)
+        elif out is not None:
             StudyDirectory(out).check_free()
 
         summary = (stored.summary() if stored else None) or {}
@@ -164,7 +180,8 @@ def run_study(
         directory = stored or stack.enter_context(new_directory(out, STUDIES_FOLDER, study.name))
         if stored is not None and not is_same:
             revise(directory, planned, identity, record.tasks)
-            record.write(directory, "running")
+        if not is_same:
+            record.write(directory, "running")  # first, so that a killed study can be resumed
         for name, content in copies.items():
             directory.write(name, content)
         directory.write(STUDY_FILE, as_yaml(stored_study).encode())
@@ -173,21 +190,31 @@ def run_study(
         passes = () if was_finished else list_passes(planned, quick=quick)
         stops_early = quick and not was_finished
         work = planned, directory, identity, engine, progress, stopped
-        with _status_recorded(directory, record, "quick" if stops_early else "finished") as advice:
+        advice = advice or advise_resuming(repeat, directory.path)
+        with _status_recorded(directory, record, "quick" if stops_early else "finished", advice):
             for runs_max in passes:
                 if (facts := run_pass(*work, runs_max)) is None:
                     raise StudyInterruptedError(advice)
                 results = _write_results(directory, facts)
                 progress.provisional(facts)
             if stops_early:
+                if on_result is not None:  # only now is it known which replications count
+                    for row in results.iter_replications():
+                        on_result(row)
                 return results
             progress.begin_pass(None)
-            if not execute_plan(*work):
+            on_rows = on_result and partial(_report_rows, on_result)
+            if not execute_plan(*work, None, on_rows):
                 raise StudyInterruptedError(advice)
             results = _write_results(directory, summarise(planned, directory, identity))
             write_exports(directory, results)
             directory.remove_parts()
     return results
+
+
+def _report_rows(on_result: Callable[[dict[str, Any]], None], cell: Cell, rows: Rows) -> None:
+    for row in rows:
+        on_result(tabulate_replication(cell, cell.task.fidelity, row))
 
 
 def _write_results(directory: StudyDirectory, facts: StudyFacts) -> StudyResults:
@@ -196,31 +223,55 @@ def _write_results(directory: StudyDirectory, facts: StudyFacts) -> StudyResults
     return StudyResults(directory.path, json.loads(content))
 
 
-def study_command(source: str, overrides: Sequence[str], seed: object, **options: object) -> str:
-    """Return the command line of a study. Options that are None are left out."""
-    words = ["tclearn", "study", source]
+def study_command(
+    source: str,
+    overrides: Sequence[str],
+    seed: object,
+    *,
+    command: str = "study",
+    **options: object,
+) -> str:
+    """Return the command line of a study or threshold, without options that are None or False."""
+    words = ["tclearn", command, source]
     settings = (("set", override) for override in overrides)
     for name, value in (*options.items(), *settings, ("seed", seed)):
-        if value is not None:
+        if value is True:
+            words.append(f"--{name}")
+        elif value is not None and value is not False:
             words += [f"--{name}", str(value)]
     return command_line([*words, "--allow-code"] if code_is_allowed() else words)
 
 
+def advise_resuming(repeat: str, path: Path) -> str:
+    """Say how to resume the command `repeat` in its folder."""
+    return f"to resume: {repeat} --out {quote_word(str(path))} --resume"
+
+
+def note_if_resumable(error: Exception, advice: str) -> None:
+    """Add the advice on resuming to an error after which that may succeed, but only once."""
+    note = f"finished work is saved; {advice}"
+    is_transient = (
+        isinstance(error, _TRANSIENT) or is_out_of_memory(error) or find_unsuitable(error)
+    )
+    if is_transient and note not in getattr(error, "__notes__", ()):
+        error.add_note(note)
+
+
 @contextmanager
-def _status_recorded(directory: StudyDirectory, record: StudyRecord, end: str) -> Iterator[str]:
-    """Keep the status in ``study.json`` current; yield the advice on how to resume."""
-    advice = f"to resume: {record.repeat} --out {quote_word(str(directory.path))} --resume"
+def _status_recorded(
+    directory: StudyDirectory, record: StudyRecord, end: str, advice: str
+) -> Iterator[None]:
+    """Keep the status in ``study.json`` current, and add the advice on resuming to errors."""
     record.write(directory, "running")
     try:
-        yield advice
+        yield
     except StudyInterruptedError:
         record.write(directory, "interrupted")
         raise
     except Exception as error:
         with suppress(StoreError):
             record.write(directory, "failed", reason=str(error) or type(error).__name__)
-        if isinstance(error, _TRANSIENT) or is_out_of_memory(error):
-            error.add_note(f"finished work is saved; {advice}")
+        note_if_resumable(error, advice)
         raise_if_out_of_memory(error)
         raise
     record.write(directory, end)
@@ -237,8 +288,13 @@ def _advise_restart(out: Path | None, repeat: str) -> str:
     return f"{repeat} --out {quote_word(str(free))}"
 
 
-def _find_resumable(out: Path | None, planned: StudyPlan, record: StudyRecord) -> StudyDirectory:
-    """Find and lock the directory that holds this study, or else the newest that shares cells."""
+def _find_resumable(
+    out: Path | None, planned: StudyPlan, record: StudyRecord
+) -> StudyDirectory | None:
+    """Find and lock the directory that holds this study, or else the newest that shares cells.
+
+    Returns None if `out` holds no study at all.
+    """
     refusal = None
     revisable = None
     for directory in find_study_directories(out, STUDIES_FOLDER, record.study):
@@ -259,10 +315,12 @@ def _find_resumable(out: Path | None, planned: StudyPlan, record: StudyRecord) -
     if revisable is not None:
         revisable.lock()
         return revisable
+    if out is not None and refusal is None:
+        return None
     raise StudyError(
         refusal
         or (
-            f"{out or default_path(STUDIES_FOLDER, record.study)} contains no study to resume; "
+            f"{default_path(STUDIES_FOLDER, record.study)} contains no study to resume; "
             "omit --resume to start one"
         )
     )

@@ -52,7 +52,11 @@ def study(
     engine: EngineOption = "local",
     scheduler: SchedulerOption = None,
     resume: Annotated[
-        bool, typer.Option("--resume", help="Keep finished cells of a stopped or corrected study.")
+        bool,
+        typer.Option(
+            "--resume",
+            help="Continue a stopped or corrected study; with --out, start it if there is none.",
+        ),
     ] = False,
     quick: Annotated[
         bool, typer.Option("--quick", help="Stop early, with provisional thresholds.")

@@ -1,7 +1,8 @@
 """``tclearn threshold``."""
 
+from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Final
 
 import typer
 
@@ -12,9 +13,18 @@ from tclearn.osutil.signals import stop_on_signal, write_stderr
 
 from ..bar import progress_bar
 from ..command import command
-from ..options import QuietOption, ScenarioArgument, SeedOption, SetOption, VerboseOption
+from ..options import (
+    EngineOption,
+    QuietOption,
+    ScenarioArgument,
+    SchedulerOption,
+    SeedOption,
+    SetOption,
+    VerboseOption,
+)
 
 commands = typer.Typer()
+_MARGIN: Final = "3"
 
 
 @command(
@@ -23,13 +33,14 @@ commands = typer.Typer()
     "threshold whole-design --quick",
     "threshold mine.yaml --margin 5 --seeds 10",
     "threshold quickstart --set hospitals=7 --json",
+    "threshold mine.yaml --out limits --resume",
     runs_code=True,
 )
 def threshold(
     scenario: ScenarioArgument,
     margin: Annotated[
         str, typer.Option(metavar="POINTS", help="The tolerated drop of the test score.")
-    ] = "3",
+    ] = _MARGIN,
     seeds: Annotated[
         int | None,
         typer.Option(
@@ -44,8 +55,17 @@ def threshold(
         int | None,
         typer.Option(metavar="N", help="Local worker processes; by default one per CPU."),
     ] = None,
+    engine: EngineOption = "local",
+    scheduler: SchedulerOption = None,
+    resume: Annotated[
+        bool,
+        typer.Option(
+            "--resume",
+            help="Continue a stopped measurement; with --out, start it if there is none.",
+        ),
+    ] = False,
     out: Annotated[
-        Path | None, typer.Option(help="A new directory; by default in ./studies.")
+        Path | None, typer.Option(help="The directory of the results; by default in ./studies.")
     ] = None,
     overrides: SetOption = None,
     seed: SeedOption = None,
@@ -57,6 +77,7 @@ def threshold(
     The command adds one attacker at a time, and searches for the most harmful attack on the
     scenario's data. --verbose prints that attack as the faults of a scenario. The search also tries
     the scenario's own poisoning attacks, but leaves out its other faults.
+    The results do not depend on workers, engine or interruptions.
 
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided
     on these data, as with --quick.
@@ -65,7 +86,7 @@ def threshold(
     from tclearn.loading.scenario import announce_notes, scenario_from
     from tclearn.reports.threshold.report import write_tolerance
     from tclearn.reports.threshold.summary import tolerance_parts
-    from tclearn.studies.running import StudyInterruptedError
+    from tclearn.studies.running import StudyInterruptedError, advise_resuming, study_command
     from tclearn.studies.threshold.measuring import measure_tolerance
 
     from ..threshold_progress import ThresholdProgress
@@ -73,6 +94,19 @@ def threshold(
     document = open_document(scenario)
     loaded = scenario_from(document, with_seed(overrides, seed))
     notes = announce_notes(document, loaded, write_stderr)
+    repeat = study_command(
+        scenario,
+        overrides or (),
+        seed,
+        command="threshold",
+        margin=None if margin == _MARGIN else margin,
+        seeds=seeds,
+        quick=quick,
+        workers=workers,
+        engine=None if engine == "local" else engine,
+        scheduler=scheduler,
+    )
+    advise = partial(advise_resuming, repeat)
     with (
         stop_on_signal("stopping; finished results are saved") as stop,
         progress_bar(remaining=True, hidden=quiet) as bar,
@@ -85,9 +119,13 @@ def threshold(
                 seeds=seeds,
                 quick=quick,
                 notes=notes,
+                resume=resume,
+                engine=engine,
                 workers=workers,
+                scheduler=scheduler,
                 progress=ThresholdProgress(bar),
                 stopped=stop.asked,
+                advise=advise,
             ) as result:
                 files = write_tolerance(result)
         except StudyInterruptedError as advice:
@@ -96,7 +134,8 @@ def threshold(
     measured = result.thresholds.values()
     differs = any(threshold.agrees is False for threshold in measured)
     is_decided = not quick and all(threshold.decided for threshold in measured)
-    status: int = choose_status(has_failed=differs, is_decided=is_decided)
+    status = choose_status(has_failed=differs, is_decided=is_decided)
+    parts = () if quiet else tolerance_parts(result, verbose=verbose)
     if result.extent == "stopped":
-        status = signal_status(stop.signal())
-    return Output(() if quiet else tolerance_parts(result, verbose=verbose), data, status)
+        return Output(parts, data, signal_status(stop.signal()), [advise(result.path)])
+    return Output(parts, data, status)

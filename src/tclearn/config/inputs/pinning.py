@@ -38,6 +38,8 @@ Pins: TypeAlias = Mapping[InputKey, Digest]
 
 RESTORE: Final = "restore the version that this command started with"
 
+_MISSING: Final = "is missing"
+
 _UNREADABLE: Final = Digest(b"")
 """Stands for the digest of an input that cannot be read; its reader reports the cause."""
 
@@ -119,7 +121,7 @@ class Input:
         except Error as error:
             if pinned == _UNREADABLE:
                 return
-            problem = f"is unusable ({error})" if exists(Path(self.key.path)) else "is missing"
+            problem = f"is unusable ({error})" if exists(Path(self.key.path)) else _MISSING
         raise self._make_error(problem)
 
     def _hash(self, status: int | None) -> Digest:
@@ -140,7 +142,9 @@ class Input:
         place = platform.node()
         if parent_process() is not None:
             place = f"the worker {place} (process {os.getpid()})"
-        return InputChangedError(f"{self.key.path} {problem} on {place}; {self.remedy}")
+        is_missing = problem == _MISSING
+        remedy = "it must be at that path until the command ends" if is_missing else self.remedy
+        return InputChangedError(f"{self.key.path} {problem} on {place}; {remedy}")
 
 
 def file_input(file: Path) -> Input:

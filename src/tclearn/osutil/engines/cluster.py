@@ -11,7 +11,7 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import CancelledError, Future
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -23,10 +23,20 @@ from uuid import uuid4
 
 from tclearn.installing import pip_install
 
+from ..heartbeat import current_status
 from ..signals import write_stderr
 from .cluster_address import find_address
 from .cluster_worker import make_call
-from .engine import CALLS_PER_WORKER, DaskClient, EngineError, Scheduler, WorkersLost
+from .engine import (
+    CALLS_PER_WORKER,
+    CallKeepsFailing,
+    DaskClient,
+    EngineError,
+    Scheduler,
+    WorkersLost,
+    find_unsuitable,
+)
+from .losses import LossCounter
 from .versions import check_versions, describe_versions
 
 CONNECT_S: Final = 5
@@ -42,6 +52,14 @@ STARTS_MAX: Final = 3
 COUNT_S: Final = 2
 """The interval at which the workers of a scheduler are counted, in seconds."""
 
+RESUBMISSIONS_MAX: Final = 5
+"""How often one call is submitted again after Dask has given it up, which by default takes four
+lost workers."""
+
+INCIDENT_S: Final = 2
+"""The seconds within which the losses of a call count as one. When a large node fails, the
+scheduler passes a call from one of its dead workers to the next."""
+
 _TLS_ADVICE: Final = (
     "for TLS, DASK_DISTRIBUTED__COMM__TLS__CA_FILE, DASK_DISTRIBUTED__COMM__TLS__CLIENT__CERT and "
     "DASK_DISTRIBUTED__COMM__TLS__CLIENT__KEY must name files that the scheduler accepts"
@@ -52,8 +70,8 @@ def start(scheduler: Scheduler | None, workers: int) -> "DaskEngine":
     """Connect with a scheduler, or start a cluster on this machine.
 
     Raises:
-        EngineError: The library is missing, the scheduler cannot be reached, or its workers have
-            other versions.
+        EngineError: The library is missing, the scheduler cannot be reached, or all its workers
+            have other versions.
     """
     caller_uses_dask = "distributed" in sys.modules
     try:
@@ -115,6 +133,12 @@ def _reason(error: BaseException) -> str:
     return str(error).partition("\n")[0] or type(error).__name__
 
 
+def _cannot_run(who: str, error: Exception) -> EngineError:
+    return EngineError(
+        f"{who} cannot run tclearn: {_reason(error)}; install the same version there"
+    )
+
+
 def connect_client(distributed: Any, target: Any, security: Any = None) -> Any:
     """Return a client of a scheduler or a cluster.
 
@@ -169,13 +193,16 @@ class _CallOnLoad:
 
 
 class DaskEngine:
-    """The workers of a scheduler; a task whose worker is lost runs on another one."""
+    """The workers of a scheduler; a call whose worker is lost or unsuitable runs on another one."""
 
     def __init__(self, client: Any, cluster: Any, name: str) -> None:
         self._client = client
         self._cluster = cluster
         self._name = name
-        self._executor = client.get_executor(pure=False)
+        self._preferred: tuple[str, ...] = ()
+        """The suitable workers if the scheduler has others too; otherwise empty."""
+        self._unsuitable: set[str] = set()
+        self._losses = LossCounter()
         self._capacity = 0
         self._counted_s = -inf
         self._warn_once = cache(write_stderr)
@@ -184,12 +211,43 @@ class DaskEngine:
         """Check the versions of the present workers. Later ones check their own with each call.
 
         Raises:
-            EngineError: Their versions differ, or the scheduler is gone.
+            EngineError: The versions of all differ, or the scheduler is gone.
         """
+        refusals = self._find_other_software()
+        if refusals and not self._set_aside(refusals):
+            raise next(iter(refusals.values()))
+
+    def _find_other_software(self) -> dict[str, EngineError]:
+        """The workers that lack tclearn or have other versions, each with its error."""
         with self._connected():
-            answers = self._client.run(describe_versions, learning=False, on_error="ignore")
+            answers = self._client.run(describe_versions, learning=False, on_error="return")
+        refusals = {}
         for worker, theirs in sorted(answers.items()):
-            check_versions(f"the worker {worker}", theirs, describe_versions(learning=False))
+            if isinstance(theirs, OSError):
+                continue  # it has just left
+            if isinstance(theirs, Exception):
+                refusals[worker] = _cannot_run(f"the worker {worker}", theirs)
+            else:
+                try:
+                    check_versions(
+                        f"the worker {worker}", theirs, describe_versions(learning=False)
+                    )
+                except EngineError as error:
+                    refusals[worker] = error
+        return refusals
+
+    def _set_aside(self, refusals: Mapping[str, BaseException]) -> bool:
+        """Send calls to other workers than these, and say why; False if there is no other."""
+        newly_refused = sorted(refusals.keys() - self._unsuitable)
+        self._unsuitable.update(refusals)
+        if not self._list_workers():
+            self._unsuitable.difference_update(newly_refused)  # the caller reports their error
+            return False
+        for worker in newly_refused:
+            error = refusals[worker]
+            reason = "; ".join((_reason(error), *getattr(error, "__notes__", ())))
+            write_stderr(f"continuing without the worker {worker}: {reason}")
+        return True
 
     @property
     def capacity(self) -> int:
@@ -200,7 +258,7 @@ class DaskEngine:
         """
         now_s = time.monotonic()
         if now_s - self._counted_s > COUNT_S:
-            self._capacity = max(1, self._count_workers()) * CALLS_PER_WORKER
+            self._capacity = max(1, len(self._list_workers())) * CALLS_PER_WORKER
             self._counted_s = now_s
         return self._capacity
 
@@ -209,18 +267,22 @@ class DaskEngine:
         """The number of needed calls to keep submitted; raises `WorkersLost` like `capacity`."""
         return self.capacity + QUEUED_MAX
 
-    def _count_workers(self) -> int:
-        """Count the workers, and say if there are none, or if they may leave cores idle."""
+    def _list_workers(self) -> list[str]:
+        """List the suitable workers, and say if there are none, or if they may leave cores idle."""
         with self._connected():
-            thread_counts = self._client.nthreads().values()
-        if not thread_counts:
+            thread_counts = self._client.nthreads()
+        suitable = sorted(thread_counts.keys() - self._unsuitable)
+        self._preferred = tuple(suitable) if len(suitable) < len(thread_counts) else ()
+        status = current_status()
+        status.worker_count = len(suitable)
+        if not thread_counts and not status.is_quiet:
             self._warn_once(f"the scheduler {self._name} has no workers; waiting for some")
-        if any(count > 1 for count in thread_counts):
+        if any(count > 1 for count in thread_counts.values()):
             self._warn_once(
                 "a worker has several threads, but computes on one core; start one for each core: "
                 "dask worker ADDRESS --nworkers CORES --nthreads 1"
             )
-        return len(thread_counts)
+        return suitable
 
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Begin a call.
@@ -228,11 +290,18 @@ class DaskEngine:
         Raises:
             WorkersLost: The scheduler is gone.
         """
-        call = pickle.dumps(partial(function, *arguments))
-        task = pickle.dumps(_CallOnLoad(call))
+        call = partial(function, *arguments)
+        task = pickle.dumps(_CallOnLoad(pickle.dumps(call)))
         key = f"tclearn-{uuid4().hex}"  # Dask learns the durations of tasks by this prefix
+        # Dask cannot exclude a worker. A strict list of the others would keep out newcomers, and
+        # strand the call if they all left. An unsuitable worker may thus still get a few calls.
+        choice = (
+            {"workers": self._preferred, "allow_other_workers": True} if self._preferred else {}
+        )
         with self._connected():
-            future: Future[Any] = self._executor.submit(pickle.loads, task, key=key)
+            executor = self._client.get_executor(pure=False, **choice)
+            future: Future[Any] = executor.submit(pickle.loads, task, key=key)
+        self._losses.watch(future, call)
         return future
 
     @contextmanager
@@ -252,11 +321,11 @@ class DaskEngine:
         return WorkersLost(f"the scheduler {self._name} was lost{reason}")
 
     def survives(self, failed: Future[Any]) -> bool:
-        """Return False: Dask has already retried a call whose worker was lost.
+        """Whether a call may be submitted again, because its worker was lost or unsuitable.
 
         Raises:
-            WorkersLost: Some task lost worker after worker, or the scheduler is gone.
-            EngineError: The worker lacks tclearn, or a library.
+            WorkersLost: The call was lost too often, or the scheduler is gone.
+            EngineError: The worker lacks tclearn or a library, and no suitable one is left.
         """
         if failed.cancelled():
             raise self._lost()
@@ -264,21 +333,36 @@ class DaskEngine:
         from distributed.comm.core import CommClosedError
 
         error = failed.exception()
-        if isinstance(error, KilledWorker):
-            raise WorkersLost(f"the scheduler {self._name} lost several workers to one task")
         if isinstance(error, CancelledError | CommClosedError):  # other OSErrors are the call's own
             raise self._lost(error)
+        if isinstance(error, KilledWorker):
+            self._count_loss(failed, error.last_worker.address)
+            return True
+
+        refusals: Mapping[str, BaseException] = {}
+        if error is not None and (worker := find_unsuitable(error)):
+            refusals = {worker: error}
+        elif isinstance(error, ImportError | EngineError):
+            # A worker without tclearn, or with an old one, does not mark its errors.
+            refusals = self._find_other_software()
+        if refusals and self._set_aside(refusals):
+            if isinstance(error, CallKeepsFailing):  # the crashes may be due to the call
+                self._count_loss(failed, min(refusals))
+            return True
         if isinstance(error, ImportError):
-            raise EngineError(
-                f"a worker of the scheduler {self._name} cannot run tclearn: {_reason(error)}; "
-                "install the same version there"
-            )
+            raise _cannot_run(f"the worker {min(refusals)}" if refusals else "a worker", error)
         return False
+
+    def _count_loss(self, lost: Future[Any], worker: str) -> None:
+        """Count the loss of a call, and raise `CallKeepsFailing` if it is one too many."""
+        if self._losses.count(lost, incident=time.monotonic() // INCIDENT_S) > RESUBMISSIONS_MAX:
+            raise CallKeepsFailing(
+                f"one task has lost its worker again and again, most recently {worker}; check the "
+                "workers' logs for pre-emption, and give their jobs more time or memory"
+            )
 
     def close(self) -> None:
         """Stop at once. Workers that we did not start keep running, without our tasks."""
-        with suppress(WorkersLost), self._connected():
-            self._executor.shutdown(wait=False)
-        self._client.close()
+        self._client.close()  # the scheduler cancels the tasks of a client that leaves
         if self._cluster is not None:
             self._cluster.close()

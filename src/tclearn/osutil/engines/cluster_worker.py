@@ -7,15 +7,19 @@ its machine may have one such worker for each core.
 
 import multiprocessing
 import pickle
+import platform
 import threading
 from collections.abc import Iterator, Mapping
 from concurrent.futures import Future
 from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import cache
 from multiprocessing.util import Finalize
 from typing import Any, Final
 
-from .engine import WorkersLost, await_result
+from tclearn.config.errors import InputChangedError
+
+from .engine import CallKeepsFailing, EngineError, WorkersLost, await_result, mark_unsuitable
 from .local import LocalEngine
 from .versions import check_versions, describe_versions
 
@@ -24,6 +28,25 @@ _LOCK_TIMEOUT_S: Final = 10
 
 _CALLING: Final = threading.Lock()
 """The lock that a thread holds while its call runs in the process."""
+
+_ADDRESS: Final = ContextVar("tclearn-worker", default="")
+"""In the child process, the address of its Dask worker."""
+
+_SHARE_FILES: Final = "workers read files at the client's paths, so put them in a shared folder"
+_REMEDIES: Final[Mapping[type[Exception], str]] = {
+    InputChangedError: _SHARE_FILES,
+    FileNotFoundError: _SHARE_FILES,
+    PermissionError: "give it access to the client's files",
+    ImportError: "install the client's libraries there",
+    MemoryError: "give it more memory",
+    EngineError: "",  # its message has the remedy
+}
+"""What to do about each error that may be due to one worker, and not to its call."""
+
+
+def name_worker() -> str:
+    """The address of the Dask worker for which this process computes, or else its host name."""
+    return _ADDRESS.get() or platform.node()
 
 
 def make_call(call: bytes, versions: Mapping[str, str]) -> Any:
@@ -36,12 +59,16 @@ def make_call(call: bytes, versions: Mapping[str, str]) -> Any:
 
     worker = get_worker()
     who = f"the worker {worker.address}"
-    check_versions(who, describe_versions(learning=False), versions)
+    try:
+        check_versions(who, describe_versions(learning=False), versions)
+    except EngineError as error:
+        mark_unsuitable(error, worker.address)
+        raise
     task = worker.state.tasks[worker.get_current_task()]
 
     def submit() -> Future[Any]:
         with _children_allowed():
-            return _local_engine().submit(_unpickle_and_call, call)
+            return _local_engine().submit(_unpickle_and_call, call, worker.address)
 
     def drop_if_cancelled() -> None:
         # Dask lets a cancelled task run on, which would keep the worker from the next study.
@@ -55,7 +82,9 @@ def make_call(call: bytes, versions: Mapping[str, str]) -> Any:
         return await_result(_local_engine(), submit(), submit, drop_if_cancelled)
     except WorkersLost:
         _end_process()
-        raise WorkersLost(f"{who} crashed too often, perhaps for lack of memory") from None
+        crash = CallKeepsFailing(f"{who} crashed too often, perhaps for lack of memory")
+        mark_unsuitable(crash, worker.address)
+        raise crash from None
     finally:
         _CALLING.release()
 
@@ -73,8 +102,26 @@ def _end_process() -> None:
     _local_engine.cache_clear()
 
 
-def _unpickle_and_call(call: bytes) -> Any:
-    return pickle.loads(call)()  # noqa: S301 (a client of Dask may run anything)
+def _unpickle_and_call(call: bytes, address: str) -> Any:
+    """Make a call in the child process; an error gets a note on where it happened."""
+    _ADDRESS.set(address)
+    try:
+        return pickle.loads(call)()  # noqa: S301 (a client of Dask may run anything)
+    except Exception as error:
+        remedy = _find_remedy(error)
+        if remedy is not None:
+            mark_unsuitable(error, address)
+        place = f"on the worker {address} (host {platform.node()})"
+        error.add_note(f"{place}; {remedy}" if remedy else place)
+        raise
+
+
+def _find_remedy(error: Exception) -> str | None:
+    """The entry of `_REMEDIES` for an error, or for the error in custom code that caused it."""
+    for kind, remedy in _REMEDIES.items():
+        if isinstance(error, kind) or isinstance(error.__cause__, kind):
+            return remedy
+    return None
 
 
 @contextmanager

@@ -3,8 +3,9 @@
 An *engine* runs function calls in other processes, on this machine or on a Dask cluster.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, Literal, Protocol, TypeVar, runtime_checkable
 
@@ -19,6 +20,8 @@ EngineName = Literal["local", "dask"]
 
 CALLS_PER_WORKER: Final = 2
 """Calls in flight for each worker: one that is computed, and one that waits."""
+
+_UNSUITABLE: Final = "unsuitable_worker"
 
 
 @runtime_checkable
@@ -43,6 +46,20 @@ class WorkersLost(EngineError):  # noqa: N818 (what happened to whom; the base s
     """So many workers were lost that the work cannot go on."""
 
 
+class CallKeepsFailing(WorkersLost):
+    """One call has lost its worker again and again. Its caller adds a note that names the call."""
+
+
+def mark_unsuitable(error: Exception, worker: str) -> None:
+    """Note that an error is due to one worker of a cluster, so that others may take its call."""
+    vars(error)[_UNSUITABLE] = worker  # unlike an error's cause, its attributes are pickled
+
+
+def find_unsuitable(error: BaseException) -> str | None:
+    """The address of the worker to which an error is due; None if any worker would raise it."""
+    return getattr(error, _UNSUITABLE, None)
+
+
 class Engine(Protocol):
     """Runs function calls in worker processes, several at a time and in any order."""
 
@@ -58,14 +75,40 @@ class Engine(Protocol):
         """Begin a call. The function must be in a module, and the arguments are pickled."""
 
     def survives(self, failed: Future[Any]) -> bool:
-        """Whether a call failed because workers were lost, and may be submitted again.
+        """Whether a call may be submitted again, because its worker was lost or unsuitable.
 
         Raises:
-            WorkersLost: There were too many.
+            WorkersLost: The call was lost too often, or the scheduler is gone.
         """
 
     def close(self) -> None:
         """Stop at once; unfinished calls are lost."""
+
+
+def has_failed(done: Future[Any]) -> bool:
+    """Whether a call that has ended has no result."""
+    return done.cancelled() or done.exception() is not None
+
+
+def vet(done: Future[_Result], check: Callable[[_Result], None]) -> Future[_Result]:
+    """Return a call that has ended, or a failed one if `check` refuses the worker of its result."""
+    try:
+        if not has_failed(done):
+            check(done.result())
+    except EngineError as error:
+        done = Future()
+        done.set_exception(error)
+    return done
+
+
+@contextmanager
+def naming_lost_call(name: str) -> Iterator[None]:
+    """Add the name of a call to the error that it has lost its worker too often."""
+    try:
+        yield
+    except CallKeepsFailing as error:
+        error.add_note(f"in {name}")
+        raise
 
 
 def await_result(
@@ -82,8 +125,8 @@ def await_result(
     while True:
         while not future.done():
             raise_if_stopped()
+            _ = engine.capacity  # a cluster counts its workers for the progress lines
             wait([future], POLL_S)
-        has_failed = future.cancelled() or future.exception() is not None
-        if not (has_failed and engine.survives(future)):
+        if not (has_failed(future) and engine.survives(future)):
             return future.result()
         future = resubmit()

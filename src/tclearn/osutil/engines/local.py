@@ -3,14 +3,17 @@
 from collections.abc import Callable
 from concurrent.futures import Future
 from concurrent.futures.process import BrokenProcessPool
+from functools import partial
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
+from ..heartbeat import current_status
 from ..workers import WorkerPool
-from .engine import CALLS_PER_WORKER, WorkersLost
+from .engine import CALLS_PER_WORKER, CallKeepsFailing, WorkersLost
+from .losses import LossCounter
 
 RESTARTS_MAX: Final = 5
-"""The maximum number of times that the pool is replaced after losing a worker."""
+"""The maximum number of times that one call is submitted again after a worker was lost."""
 
 
 class LocalEngine:
@@ -18,9 +21,10 @@ class LocalEngine:
 
     def __init__(self, workers: int) -> None:
         self._workers = workers
-        self._restarts = 0
+        self._losses = LossCounter()
         self._pool = WorkerPool(self._workers)
         self._pools: WeakKeyDictionary[Future[Any], WorkerPool] = WeakKeyDictionary()
+        current_status().worker_count = workers
 
     @property
     def capacity(self) -> int:
@@ -38,7 +42,7 @@ class LocalEngine:
         Raises:
             WorkersLost: Workers were lost too often.
         """
-        while True:
+        for _ in range(RESTARTS_MAX + 1):
             try:
                 future = self._pool.submit(function, *arguments)
             except (BrokenProcessPool, ValueError, OSError):
@@ -46,19 +50,24 @@ class LocalEngine:
                 self._replace(self._pool)
                 continue
             self._pools[future] = self._pool
+            self._losses.watch(future, partial(function, *arguments))
             return future
+        raise WorkersLost(_describe_losses())
 
     def survives(self, failed: Future[Any]) -> bool:
         """Whether a call failed because workers were lost, and may be submitted again.
 
         Raises:
-            WorkersLost: They were lost too often.
+            CallKeepsFailing: This call was lost too often.
         """
         pool = self._pools.pop(failed, None)
         # Replacing a pool cancels the calls that were waiting in it.
         was_lost = failed.cancelled() or isinstance(failed.exception(), BrokenProcessPool)
         if not was_lost:
             return False
+        # A lost worker takes all calls of its pool with it, and that is one incident.
+        if self._losses.count(failed, incident=pool) > RESTARTS_MAX:
+            raise CallKeepsFailing(_describe_losses())
         self._replace(pool)
         return True
 
@@ -69,13 +78,13 @@ class LocalEngine:
 
     def _replace(self, broken: WorkerPool | None) -> None:
         """Start new workers in place of a pool, unless that was done already."""
-        if broken is not self._pool:
-            return
-        self._restarts += 1
-        if self._restarts > RESTARTS_MAX:
-            raise WorkersLost(
-                f"worker processes were lost {self._restarts} times, perhaps for lack of memory; "
-                "use fewer with --workers"
-            )
-        self._pool.close()
-        self._pool = WorkerPool(self._workers)
+        if broken is self._pool:
+            self._pool.close()
+            self._pool = WorkerPool(self._workers)
+
+
+def _describe_losses() -> str:
+    return (
+        f"worker processes were lost {RESTARTS_MAX + 1} times, perhaps for lack of memory; "
+        "use fewer with --workers"
+    )

@@ -18,9 +18,10 @@ def check_versions(who: str, theirs: Mapping[str, str], ours: Mapping[str, str])
     Raises:
         EngineError: One of its versions differs.
     """
-    for name in sorted(ours):
+    # Another release also has other sources, but its version says more.
+    for name in sorted(ours, key=lambda name: (name != "tclearn", name)):
         if theirs.get(name) != ours[name]:
             raise EngineError(
                 f"{who} has {name} {theirs.get(name, 'missing')}, and this is {ours[name]}; "
-                "identical results need the same versions everywhere"
+                "identical results need the same versions everywhere, so install them there"
             )

@@ -176,6 +176,7 @@ class RunDirectory(ResultDirectory):
     """Paths of a run, and its summary."""
 
     kind = "run"
+    first_file = SUMMARY_FILE
 
     def __init__(self, path: Path) -> None:
         super().__init__(path)

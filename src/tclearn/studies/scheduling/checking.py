@@ -10,7 +10,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, wait
 
 from tclearn.analysis.exploration.system import HOSPITALS_MAX
-from tclearn.osutil.engines.engine import Engine
+from tclearn.osutil.engines.engine import Engine, has_failed, naming_lost_call, vet
 from tclearn.osutil.workers import POLL_S
 
 from ..definition.axes import name_cell
@@ -34,7 +34,8 @@ def check_cells(
     while waiting or submitted:
         if stopped():
             return False
-        while waiting and len(submitted) < engine.backlog:
+        backlog = engine.backlog  # a cluster counts its workers for the progress lines
+        while waiting and len(submitted) < backlog:
             cell = waiting.popleft()
             submitted.append((cell, engine.submit(replications, cell.task, 0, 0)))
 
@@ -46,14 +47,15 @@ def check_cells(
             continue
         submitted.popleft()
 
-        if not future.cancelled() and future.exception() is None:
-            kernels.check(future.result())
+        future = vet(future, kernels.check)
+        if not has_failed(future):
             continue
-        if engine.survives(future):
-            submitted.appendleft((cell, engine.submit(replications, cell.task, 0, 0)))
-            continue
-        error = future.exception() or StudyError("a check was cancelled")
         axes = f" ({name_cell(cell.axes)})" if cell.axes else ""
+        with naming_lost_call(f"cell {cell.id}{axes}"):
+            if engine.survives(future):
+                submitted.appendleft((cell, engine.submit(replications, cell.task, 0, 0)))
+                continue
+        error = future.exception() or StudyError("a check was cancelled")
         error.add_note(f"in cell {cell.id}{axes}; no replication was run")
         raise error
     return True

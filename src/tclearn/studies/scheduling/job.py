@@ -101,9 +101,9 @@ class Job:
             line for number in range(self._examined_count) for line in self._results[number]
         )
 
-    def rows(self) -> Rows:
-        """Return the examined replications as parsed rows, in order."""
-        return [json.loads(line) for line in self.lines()]
+    def rows(self, first: int = 0) -> Rows:
+        """Return the examined replications from position `first` on as parsed rows, in order."""
+        return [json.loads(line) for line in self.lines()[first:]]
 
     def _make_batch(self, number: int) -> Batch | None:
         count = min(self._batch_size, self.rule.most - number * self._batch_size)

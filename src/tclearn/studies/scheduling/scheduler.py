@@ -12,21 +12,26 @@ from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import suppress
 from dataclasses import dataclass
+from typing import TypeAlias
 
 from tclearn.config.errors import InputChangedError
-from tclearn.osutil.engines.engine import Engine, EngineError
+from tclearn.osutil.engines.engine import Engine, EngineError, has_failed, naming_lost_call, vet
 from tclearn.osutil.workers import POLL_S
 
 from ..definition.axes import name_cell
 from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..errors import StudyError
+from ..estimation.estimates import Rows
 from ..execution.cell import BatchResult, replications, software_versions
 from ..results_schema import StudyFacts
 from ..storage.kernels import KernelRecord
 from ..storage.store import StudyDirectory
 from .job import Batch, Job
 from .work import Source, list_sources, start_job
+
+OnRows: TypeAlias = Callable[[Cell, Rows], None]
+"""Receives the replications of a cell in order, as soon as they are certain to be in its result."""
 
 
 class Progress:
@@ -77,6 +82,7 @@ def execute_plan(
     progress: Progress,
     stop: Callable[[], bool],
     runs_max: int | None = None,
+    on_rows: OnRows | None = None,
 ) -> bool:
     """Compute the missing replications in a locked directory, until done or stopped.
 
@@ -89,7 +95,7 @@ def execute_plan(
         StudyError: Workers were lost, have other versions, or could not compute a replication.
         StoreError: A file of the study cannot be written or read.
     """
-    return _Coordinator(plan, directory, identity, progress, runs_max).run(engine, stop)
+    return _Coordinator(plan, directory, identity, progress, runs_max, on_rows).run(engine, stop)
 
 
 class _Coordinator:
@@ -102,6 +108,7 @@ class _Coordinator:
         identity: str,
         progress: Progress,
         runs_max: int | None,
+        on_rows: OnRows | None,
     ) -> None:
         self._plan = plan
         self._directory = directory
@@ -109,6 +116,7 @@ class _Coordinator:
         self._progress = progress
         self._kernels = KernelRecord(software_versions(plan.study.fidelity), directory)
         self._runs_max = runs_max
+        self._on_rows = on_rows
         self._sources = list_sources(plan.families, early=runs_max is not None)
         self._active_sources: list[_ActiveSource] = []
         self._submissions: dict[Future[BatchResult], _Submission] = {}
@@ -175,11 +183,16 @@ class _Coordinator:
                 stored_lines = dict(enumerate(cell_lines))
             recovered_count = job.recover(stored_lines)
             self._progress.replications(cell, recovered_count)
+            self._report_rows(job, 0)
             if not job.done:
                 return job
             self._finish(source, job, written=cell_lines is not None)
         self._progress.source(source)
         return None
+
+    def _report_rows(self, job: Job, first: int) -> None:
+        if self._on_rows is not None:
+            self._on_rows(job.cell, job.rows(first))
 
     def _finish(self, source: Source, job: Job, *, written: bool) -> None:
         if not written and self._runs_max is None:
@@ -192,9 +205,10 @@ class _Coordinator:
         wait(self._submissions, timeout_s, FIRST_COMPLETED)
         # `wait` never reports a call that was cancelled with its pool, so ask each future.
         # They are taken in the order of their launch, so that progress reads well.
-        for future in [future for future in self._submissions if future.done()]:
-            submission = self._submissions.pop(future)
-            if future.cancelled() or future.exception() is not None:
+        for done in [future for future in self._submissions if future.done()]:
+            submission = self._submissions.pop(done)
+            future = vet(done, self._kernels.check)
+            if has_failed(future):
                 self._handle_failure(engine, future, submission)
             elif not submission.job.done:
                 self._accept_result(submission, future.result())
@@ -202,7 +216,7 @@ class _Coordinator:
     def _keep_finished(self) -> None:
         """Save the batches that have finished, before the study stops."""
         for future, submission in self._submissions.items():
-            if future.done() and not future.cancelled() and future.exception() is None:
+            if future.done() and not has_failed(future):
                 with suppress(EngineError):  # it is computed again when the study resumes
                     self._store(submission.job.cell, future.result())
 
@@ -215,7 +229,9 @@ class _Coordinator:
         job = submission.job
         self._store(job.cell, result)
         self._progress.replications(job.cell, submission.batch.count)
+        examined_count = job.count
         job.add_result(submission.batch.number, result.lines)
+        self._report_rows(job, examined_count)
         if not job.done:
             return
         self._finish(submission.owner.source, job, written=False)
@@ -229,18 +245,17 @@ class _Coordinator:
         self, engine: Engine, future: "Future[BatchResult]", submission: _Submission
     ) -> None:
         """Submit a failed batch again if the engine can recover; otherwise raise its error."""
-        if engine.survives(future):
-            if not submission.job.done:
-                retry = _submit(engine, submission.job.cell, submission.batch)
-                self._submissions[retry] = submission
-            return
         if submission.job.done:
             return  # it was computed ahead, and is not needed
+        cell = submission.job.cell
+        axes = f" ({name_cell(cell.axes)})" if cell.axes else ""
+        place = f"cell {cell.id}{axes}, replications from {submission.batch.first} on"
+        with naming_lost_call(place):
+            if engine.survives(future):
+                self._submissions[_submit(engine, cell, submission.batch)] = submission
+                return
         error = future.exception() or StudyError("a batch was cancelled")
-        cell = f"cell {submission.job.cell.id}"
-        if submission.job.cell.axes:
-            cell += f" ({name_cell(submission.job.cell.axes)})"
-        error.add_note(f"in {cell}, replications from {submission.batch.first} on")
+        error.add_note(f"in {place}")
         raise error
 
 

@@ -10,7 +10,7 @@ never count.
 from collections.abc import Mapping
 from typing import Any, Final
 
-from tclearn.osutil.engines.engine import EngineError
+from tclearn.osutil.engines.engine import EngineError, mark_unsuitable
 from tclearn.osutil.engines.versions import check_versions
 
 from ..execution.cell import BatchResult
@@ -48,7 +48,14 @@ class KernelRecord:
         Raises:
             EngineError: Its worker has other software, or other kernels where they matter.
         """
-        check_versions("a worker", result.versions, self._software)
+        try:
+            check_versions("a worker", result.versions, self._software)
+            self._check_kernels(result)
+        except EngineError as error:
+            mark_unsuitable(error, result.host)
+            raise
+
+    def _check_kernels(self, result: BatchResult) -> None:
         if result.is_portable or not self.required:
             return
         for name, before, now in differences(self.required, self._kernels_of(result)):
@@ -58,7 +65,7 @@ class KernelRecord:
                 "runs on mixed processors, so use workers of the first kind"
             )
 
-    def admit(self, result: BatchResult, directory: StudyDirectory) -> None:
+    def admit(self, result: BatchResult, directory: StudyDirectory | None = None) -> None:
         """Check a result, and record its kernels before it is stored; raises like `check`."""
         self.check(result)
         kernels = self._kernels_of(result)
@@ -68,7 +75,7 @@ class KernelRecord:
             self.used.append(kernels)
         if is_binding:
             self.required = kernels
-        if is_new or is_binding:
+        if directory is not None and (is_new or is_binding):
             self.write(directory, directory.summary() or {})
 
     def write(self, directory: StudyDirectory, summary: Mapping[str, Any]) -> None:

@@ -42,6 +42,7 @@ Shared by these
     designs, break_scenarios      the studies and scenarios that are derived from the user's
     scoring, attack_runs          paired runs, as the search asks for them and a worker makes them
     run_cache, coalition_cache    the runs and coalitions that are computed only once
+    directory, saved_runs         the folder, and what an interrupted measurement resumes from
     misfits                       the optional steps that cannot run on a scenario
     progress                      the work that is done, and the work that is left
 """

@@ -6,15 +6,20 @@ votes.yaml   votes/     the models that liars block or pass in real votes
 breaks/                 for each row that breaks and each aimed harm, a scenario that shows it
 fork/                   the full run with a smallest splitting set
 threshold.json          the result so far; the caller replaces it by the final one
+measurement.json        what the result depends on, by which --resume recognises the folder
+search.part             the runs of the search, until the result is final
+
+A resumed measurement takes all steps again, but its studies and its search find their runs stored.
 """
 
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 from tclearn.config.errors import sanitise_input
 from tclearn.config.parsing.yaml_loader import as_yaml
@@ -25,7 +30,7 @@ from tclearn.ledger.audit import audit_run
 from tclearn.ledger.codes import Code
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.osutil.directories import ResultDirectory
-from tclearn.osutil.engines.engine import Engine
+from tclearn.osutil.engines.engine import Engine, EngineName, Scheduler
 
 from ..definition.family import Cell
 from ..definition.plan import StudyPlan
@@ -33,10 +38,17 @@ from ..errors import StudyError
 from ..execution.replication import full_outcome
 from ..results import StudyResults
 from ..results_schema import StudyFacts
-from ..running import STUDIES_FOLDER, StudyInterruptedError, run_study, study_command
+from ..running import (
+    STUDIES_FOLDER,
+    StudyInterruptedError,
+    advise_resuming,
+    note_if_resumable,
+    run_study,
+    study_command,
+)
 from ..scheduling.engine import open_engine
 from ..scheduling.scheduler import Progress
-from ..storage.store import THRESHOLD_FILE
+from ..storage.store import THRESHOLD_FILE, as_json
 from .aimed_attacks import AIMED_ATTACKS
 from .aimed_breaks import ShownHarms, explain_no_backdoor, find_threshold_and_harms
 from .attacks import AttackPlan
@@ -51,6 +63,7 @@ from .designs import (
     plan_study,
     read_timing,
 )
+from .directory import RECORD_FILE, ThresholdDirectory, describe_measurement, find_resumable
 from .failed_changes import describe_untried
 from .ledger_thresholds import find_quorum_change, read_ledger_thresholds
 from .memberships import Members, count_revealing, list_memberships
@@ -59,8 +72,19 @@ from .model_threshold import ModelThreshold, find_model_threshold, list_untried
 from .progress import ToleranceProgress, WorkMeter
 from .result import UNMEASURED, FaultTolerance, ForkRun, ModelScores, Tolerance
 from .run_cache import RememberingEngine, overhead_of
+from .saved_runs import SavedRuns
 from .scoring import SEEDS_MAX, Scorer
 from .votes import VoteStudy
+
+_ADVISE: Final = partial(advise_resuming, "tclearn threshold SCENARIO")
+
+
+class _LedgerDesign(NamedTuple):
+    """The memberships of a scenario, and the file and plan of the study of their ledger."""
+
+    memberships: Sequence[Members]
+    tree: Mapping[str, Any]
+    plan: StudyPlan
 
 
 @dataclass(slots=True)
@@ -134,8 +158,10 @@ class _VoteProgress(Progress):
 class _Folder:
     """Runs studies in the folder of a measurement."""
 
-    directory: ResultDirectory
+    directory: ThresholdDirectory
     stopped: Callable[[], bool]
+    advice: str
+    """How to resume the measurement."""
 
     def run_study(
         self,
@@ -152,11 +178,13 @@ class _Folder:
         return run_study(
             study_plan,
             self.directory.path / name,
+            resume=True,
             quick=quick,
             engine=engine,
             progress=progress,
             stopped=self.stopped,
             repeat=study_command(str(self.directory.path / f"{name}.yaml"), (), None),
+            advice=self.advice,
         )
 
     def keep_break(self, failure: str, row: Tolerance, scenario: Scenario) -> Tolerance:
@@ -179,21 +207,26 @@ def measure_tolerance(
     seeds: int | None = None,
     quick: bool = False,
     notes: Sequence[str] = (),
+    resume: bool = False,
+    engine: EngineName = "local",
     workers: int | None = None,
+    scheduler: Scheduler | None = None,
     progress: ToleranceProgress | None = None,
     stopped: Callable[[], bool] = lambda: False,
+    advise: Callable[[Path], str] = _ADVISE,
 ) -> Iterator[FaultTolerance]:
     """Find how many malicious hospitals a scenario tolerates; its own poisoners join the search.
 
     `quick` makes few runs, and leaves out defences, real votes and the ledger's full runs. Once
     `stopped` returns True, the result has the rows that are known, and its `extent` says so.
-    `notes` on the scenario's settings become part of the result.
+    `notes` on the scenario's settings become part of the result. `advise` says how to resume in a
+    folder; `running.run_study` describes `resume` and the choice of workers.
     The folder stays locked until the ``with`` block ends, in which the caller writes the result.
 
     Raises:
         StudyInterruptedError: `stopped` returned True before any row was known.
-        ScenarioError: The scenario cannot be studied.
-        StoreError: The directory holds something, or cannot be written.
+        ScenarioError: The scenario cannot be studied, or the directory holds another measurement.
+        StoreError: The directory holds something else, or cannot be written.
     """
     # Bad arguments are refused before anything runs or is written.
     progress = progress or ToleranceProgress()
@@ -201,61 +234,96 @@ def measure_tolerance(
         raise StudyError(f"--seeds: expected 1 to {SEEDS_MAX}, found {seeds}")
     margin = _parse_margin(margin)
     control = plan_control(scenario, margin)
+    ResultDirectory(out or STUDIES_FOLDER).check_writable()
+    record = describe_measurement(scenario, margin, seeds, quick=quick)
     default_path = STUDIES_FOLDER / f"{scenario.name}-threshold"
-    directory = ResultDirectory(out) if out else ResultDirectory.next_free(default_path)
-    directory.check_free()
+    directory = find_resumable(out, default_path, record) if resume else None
 
+    with ExitStack() as locked:
+        result = None
+        if directory is not None:
+            locked.enter_context(directory).lock()
+            result = directory.read_finished(scenario)
+        elif out is not None:
+            ThresholdDirectory(out).check_free()
+
+        if directory is None or result is None:
+            progress.working("the members of each round")
+            ledger = _design_ledger(scenario)
+            with open_engine(engine, workers, scheduler) as running_engine:
+                directory = directory or locked.enter_context(_begin(out, default_path, record))
+                result = FaultTolerance(scenario=scenario, path=directory.path, notes=tuple(notes))
+                if quick:
+                    result = replace(result, extent="quick", quick=True)
+                measurement = _Measurement(result, progress, directory, control)
+                folder = _Folder(directory, stopped, advise(directory.path))
+                result = _measure(measurement, folder, running_engine, ledger, margin, seeds)
+        yield result
+        if result.extent != "stopped":
+            SavedRuns(directory).remove()
+
+
+def _design_ledger(scenario: Scenario) -> _LedgerDesign:
     # Quorums change when hospitals join or leave, so the ledger is studied for each membership.
-    progress.working("the members of each round")
     honest_scenario = design_honest(scenario)
     memberships = list_memberships(honest_scenario)
-    ledger_tree = design_ledger_study(scenario, memberships, read_timing(honest_scenario))
-    ledger_plan = plan_study(ledger_tree)
-    meter = WorkMeter(progress)
+    tree = design_ledger_study(scenario, memberships, read_timing(honest_scenario))
+    return _LedgerDesign(memberships, tree, plan_study(tree))
 
-    folder = _Folder(directory, stopped)
-    empty_result = FaultTolerance(scenario=scenario, path=directory.path, notes=tuple(notes))
-    if quick:
-        empty_result = replace(empty_result, extent="quick", quick=True)
-    measurement = _Measurement(empty_result, progress, directory, control)
+
+@contextmanager
+def _begin(
+    out: Path | None, default: Path, record: Mapping[str, Any]
+) -> Iterator[ThresholdDirectory]:
+    """Create and lock the folder of a new measurement."""
+    with ThresholdDirectory(out) if out else ThresholdDirectory.next_free(default) as directory:
+        directory.lock()
+        directory.check_free()  # another command may have written it during the planning
+        directory.write(RECORD_FILE, as_json(record))
+        yield directory
+
+
+def _measure(
+    measurement: _Measurement,
+    folder: _Folder,
+    engine: Engine,
+    ledger: _LedgerDesign,
+    margin: str,
+    seeds: int | None,
+) -> FaultTolerance:
+    """Take all steps, and return the result, or what is known of it after a request to stop."""
+    scenario, quick = measurement.result.scenario, measurement.result.quick
+    meter = WorkMeter(measurement.progress)
     try:
-        with open_engine("local", workers) as engine:
-            directory.lock()
-            directory.check_free()  # another command may have written it during the planning
-
-            # The ledger comes first, because its thresholds limit the search against the model.
-            ledger_progress = _LedgerProgress(measurement, meter, ledger_plan)
-            study = folder.run_study(ledger_tree, ledger_plan, engine, ledger_progress, quick=quick)
-            progress.working("a halt by Byzantine hospitals")
-            ledger_rows = read_ledger_thresholds(ledger_plan, study.facts, stopped)
-            _add_ledger(measurement, ledger_rows, memberships)
-            always_rejects = ledger_rows["reject"].breaks == 0
-            if always_rejects and not full_outcome(honest_scenario).accepted_count:
-                # Nothing is learned even without attackers, so none of them could do harm.
-                measurement.add({"model": UNMEASURED})
-            else:
-                scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
-                _add_model(measurement, folder, scorer, margin, seeds)
+        # The ledger comes first, because its thresholds limit the search against the model.
+        ledger_progress = _LedgerProgress(measurement, meter, ledger.plan)
+        study = folder.run_study(ledger.tree, ledger.plan, engine, ledger_progress, quick=quick)
+        meter.working("a halt by Byzantine hospitals")
+        ledger_rows = read_ledger_thresholds(ledger.plan, study.facts, folder.stopped)
+        _add_ledger(measurement, ledger_rows, ledger.memberships)
+        always_rejects = ledger_rows["reject"].breaks == 0
+        if always_rejects and not full_outcome(design_honest(scenario)).accepted_count:
+            # Nothing is learned even without attackers, so none of them could do harm.
+            measurement.add({"model": UNMEASURED})
+        else:
+            saved = SavedRuns(folder.directory)
+            remembering = RememberingEngine(engine, folder.stopped, meter, saved)
+            _add_model(measurement, folder, Scorer(measurement.control, remembering), margin, seeds)
 
         # The ledger's rows come from consensus alone, so full runs have to confirm them.
         if not quick:
             _add_quorum_change(measurement)
             for failure in ledger_rows:
-                _add_ledger_break(measurement, folder, memberships, failure)
+                _add_ledger_break(measurement, folder, ledger.memberships, failure)
     except StudyInterruptedError:
         if not measurement.result.thresholds:
-            # An inner study advises resuming itself, which would give no thresholds.
-            raise StudyInterruptedError(_advise_restart(out)) from None
-        yield measurement.as_stopped()
-    else:
-        yield measurement.with_notes()
-    finally:
-        directory.release()
-
-
-def _advise_restart(out: Path | None) -> str:
-    advice = "stopped before any threshold was known; repeat the command"
-    return advice if out is None else f"{advice} with a new or empty directory"
+            reason = f"stopped before any threshold was known; {folder.advice}"
+            raise StudyInterruptedError(reason) from None
+        return measurement.as_stopped()
+    except Exception as error:
+        note_if_resumable(error, folder.advice)
+        raise
+    return measurement.with_notes()
 
 
 def _add_ledger(
@@ -294,7 +362,7 @@ def _add_ledger_break(
     members = next(matches, memberships[0])
     run = run_ledger_break(result.scenario, members, failure, row, folder.stopped)
     if failure == "fork":
-        measurement.add(fork_run=_run_fork(run.scenario, folder.directory.path / "fork"))
+        measurement.add(fork_run=_run_fork(run.scenario, folder.directory.clear_fork()))
 
     if run.has_failed and run.attacker_count > row.breaks:
         row = row.with_note(

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.errors import FlError
 from tclearn.formatting.humanize import join_names
+from tclearn.osutil.engines.engine import find_unsuitable
 
 from ..running import StudyInterruptedError
 
@@ -24,6 +25,8 @@ class Misfits:
         except StudyInterruptedError:
             raise
         except (ScenarioError, FlError) as error:
+            if find_unsuitable(error):
+                raise  # the scenario is not at fault, and another worker would run the step
             reason, _, _ = str(error).partition("\n")
             self._steps_by_reason.setdefault(reason, []).append(f"'{step}'")
 

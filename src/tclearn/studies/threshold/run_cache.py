@@ -2,45 +2,66 @@
 
 The search compares the same plans on the same seeds many times, and the studies that store the
 results need those runs again. `RememberingEngine` wraps a study engine so that each is computed
-once.
+once, also if the measurement is interrupted and resumed.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future
-from functools import partial
-from typing import Any, Final, TypeVar, cast
+from concurrent.futures import FIRST_COMPLETED, Future, wait
+from math import inf
+from typing import Any, Final, NamedTuple, TypeVar, cast
 from uuid import uuid4
 
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.osutil.engines.engine import Engine, await_result
+from tclearn.osutil.engines.engine import Engine, has_failed, naming_lost_call, vet
+from tclearn.osutil.workers import POLL_S
 
-from ..execution.cell import BatchResult, build_scenario, replications
+from ..execution.cell import BatchResult, build_scenario, replications, software_versions, versions
 from ..execution.task import CellTask
 from ..running import StudyInterruptedError
+from ..storage.kernels import KernelRecord
 from .attack_runs import Run, replicate, run_plans
 from .attacks import FULL_RUN_COST, AttackPlan
 from .progress import WorkMeter
+from .saved_runs import RunKey, SavedRuns
 
 _COST_PER_CALL: Final = 12
-"""The target cost of one worker call, in runs without attackers. It does not depend on the number
-of workers."""
+"""The target cost of one worker call, in runs without attackers, if there is enough work for all
+workers."""
+_CALLS_PER_PLACE: Final = 2
+"""The calls into which a small step is divided, for each call that the engine can take at a time.
+Costs are rough estimates, so small calls end closer together."""
 
 _Result = TypeVar("_Result")
+
+
+class _Call(NamedTuple):
+    """The arguments of a worker call, and its name in an error message."""
+
+    arguments: Sequence[Any]
+    name: str
 
 
 class RememberingEngine:
     """An engine that runs no plan twice: the studies that follow the search reuse its runs."""
 
-    def __init__(self, engine: Engine, stopped: Callable[[], bool], meter: WorkMeter) -> None:
+    def __init__(
+        self,
+        engine: Engine,
+        stopped: Callable[[], bool],
+        meter: WorkMeter,
+        saved: SavedRuns | None = None,
+    ) -> None:
+        """Start with the `saved` runs, and add each new run to them."""
         self.meter = meter
         self._engine = engine
         self._stopped = stopped
         self.measurement = uuid4()
         """An id for this measurement. Worker calls that pass it share the coalitions that the
         worker has set up."""
-        self._runs: dict[tuple[Digest, int, bool], Run] = {}
-        """The cached runs, by the digest of the attacked scenario, the replication, and whether the
-        run is a screen."""
+        self._saved = saved
+        self._runs: dict[RunKey, Run] = {} if saved is None else saved.read()
+        self._kernels = KernelRecord(software_versions("learning"), None)
+        self._admit(list(self._runs.values()))
 
     @property
     def capacity(self) -> int:
@@ -62,7 +83,9 @@ class RememberingEngine:
                 finished.set_result(known.batch)
                 return finished
             if task.fidelity == "learning":
-                return self._engine.submit(replicate, *arguments, self.measurement)
+                function, arguments = replicate, (*arguments, self.measurement)
+        if self._kernels.required:
+            return self._engine.submit(_call_with_kernels, self._kernels, function, *arguments)
         return self._engine.submit(function, *arguments)
 
     def survives(self, failed: "Future[BatchResult]") -> bool:
@@ -75,7 +98,7 @@ class RememberingEngine:
 
     def call(self, function: Callable[..., _Result], *arguments: Any) -> _Result:
         """Return the result of a function in a worker; raises as `run`."""
-        (result,) = self._map(function, [arguments])
+        ((_, result),) = self._map(function, [_Call(arguments, "a preparation of the attacks")])
         return cast("_Result", result)
 
     def run(
@@ -100,31 +123,90 @@ class RememberingEngine:
         def cost_of(batch: Sequence[AttackPlan]) -> float:
             return share * sum(plan.cost + overhead_of(control) for plan in batch)
 
-        batches = []
-        for seed in seeds:
-            missing = [p for key, p in distinct.items() if (key, seed, is_screen) not in self._runs]
-            batches += [(batch, seed) for batch in _divide(missing, cost_of)]
+        missing = {
+            seed: [
+                plan for key, plan in distinct.items() if (key, seed, is_screen) not in self._runs
+            ]
+            for seed in seeds
+        }
+        # The runs of a call share the state of any custom code, so the workers must not shape it.
+        call_cost: float = _COST_PER_CALL
+        if not any(task.code for task in tasks.values()):
+            call_count = _CALLS_PER_PLACE * self.capacity
+            call_cost = min(call_cost, sum(map(cost_of, missing.values())) / call_count)
+        batches = [
+            (batch, seed)
+            for seed in missing
+            for batch in _divide(missing[seed], cost_of, call_cost)
+        ]
         calls = [
-            ([tasks[plan] for plan in batch], seed, is_screen, self.measurement)
+            _Call(
+                ([tasks[plan] for plan in batch], seed, is_screen, self.measurement),
+                _name_batch(batch, seed),
+            )
             for batch, seed in batches
         ]
-        for (batch, seed), runs in zip(batches, self._map(run_plans, calls), strict=True):
-            for plan, run in zip(batch, runs, strict=True):
-                self._runs[digests[plan], seed, is_screen] = run
+        for number, runs in self._map(run_plans, calls, self._admit):
+            batch, seed = batches[number]
+            keys = [(digests[plan], seed, is_screen) for plan in batch]
+            new_runs: dict[RunKey, Run] = dict(zip(keys, runs, strict=True))
+            self._runs |= new_runs
+            if self._saved is not None:
+                self._saved.append(new_runs)
             self.meter.advance(cost_of(batch))
         return [[self._runs[digests[plan], seed, is_screen] for seed in seeds] for plan in plans]
 
-    def _map(self, function: Callable[..., Any], calls: Sequence[Sequence[Any]]) -> Iterator[Any]:
-        """Call a function with each list of arguments, and yield the results in order."""
-        futures = [self._engine.submit(function, *arguments) for arguments in calls]
-        for arguments, future in zip(calls, futures, strict=True):
+    def _admit(self, runs: Sequence[Run]) -> None:
+        for run in runs:
+            self._kernels.admit(run.batch)
+
+    def _map(
+        self,
+        function: Callable[..., Any],
+        calls: Sequence[_Call],
+        check: Callable[[Any], None] = lambda _: None,
+    ) -> Iterator[tuple[int, Any]]:
+        """Make all calls side by side, and yield the position and the result of each as it ends.
+
+        If several fail, the error is that of the first in the list, whichever ended first.
+        """
+        self._raise_if_stopped()
+        pending = {self.submit(function, *call.arguments): i for i, call in enumerate(calls)}
+        failures: dict[int, Future[Any]] = {}
+        while min(pending.values(), default=inf) < min(failures, default=inf):
             self._raise_if_stopped()
-            resubmit = partial(self._engine.submit, function, *arguments)
-            yield await_result(self._engine, future, resubmit, self._raise_if_stopped)
+            _ = self.capacity  # a cluster counts its workers for the progress lines
+            wait(pending, POLL_S, FIRST_COMPLETED)
+            # `wait` never reports a call that was cancelled with its pool, so ask each future.
+            for done in [future for future in pending if future.done()]:
+                number = pending.pop(done)
+                future = vet(done, check)
+                if not has_failed(future):
+                    yield number, future.result()
+                    continue
+                with naming_lost_call(calls[number].name):
+                    if self.survives(future):
+                        pending[self.submit(function, *calls[number].arguments)] = number
+                    else:
+                        failures[number] = future
+        if failures:
+            failures[min(failures)].result()  # raises its error
 
     def _raise_if_stopped(self) -> None:
         if self._stopped():
             raise StudyInterruptedError("stopped while attacking the model")
+
+
+def _name_batch(plans: Sequence[AttackPlan], seed: int) -> str:
+    names = dict.fromkeys(f"'{plan.name}'" for plan in plans if plan.hospitals)
+    return f"replication {seed} under {', '.join(names) or 'no attack'}"
+
+
+def _call_with_kernels(kernels: KernelRecord, function: Callable[..., Any], *arguments: Any) -> Any:
+    """Make a call in a worker, which must round like those that made the earlier runs."""
+    result = function(*arguments)
+    kernels.check(BatchResult((), versions("learning"), is_portable=False))
+    return result
 
 
 def overhead_of(task: CellTask) -> int:
@@ -141,12 +223,12 @@ def _identify(task: CellTask) -> Digest:
 
 
 def _divide(
-    plans: Sequence[AttackPlan], cost_of: Callable[[Sequence[AttackPlan]], float]
+    plans: Sequence[AttackPlan], cost_of: Callable[[Sequence[AttackPlan]], float], call_cost: float
 ) -> list[list[AttackPlan]]:
-    """Divide plans into batches that each cost about `_COST_PER_CALL`."""
+    """Divide plans into batches that each cost about `call_cost`."""
     batches: list[list[AttackPlan]] = []
     for plan in plans:
-        if not batches or cost_of(batches[-1]) >= _COST_PER_CALL:
+        if not batches or cost_of(batches[-1]) >= call_cost:
             batches.append([])
         batches[-1].append(plan)
     return batches

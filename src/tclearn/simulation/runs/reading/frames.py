@@ -10,7 +10,7 @@ from typing import Final
 
 import pandas as pd
 
-from ..stored.tables import Kind
+from ..stored.tables import PER_UNIT, Kind, name_converted
 from .columns import read_columns
 
 _DTYPES: Final[Mapping[Kind | None, str]] = {
@@ -20,17 +20,15 @@ _DTYPES: Final[Mapping[Kind | None, str]] = {
     "whole": "int64",
     "whole or empty": "int64",
 }
-_PER_UNIT: Final = 1_000_000
 
 
 def with_units(table: pd.DataFrame) -> pd.DataFrame:
     """Add a column in the usual unit for each one in millionths: `x_score_fraction`, `x_s`."""
-    converted = {}
-    for name in table.columns:
-        if name.endswith("_score"):
-            converted[f"{name}_fraction"] = table[name].astype("float64") / _PER_UNIT
-        elif name.endswith("_us"):
-            converted[f"{name.removesuffix('_us')}_s"] = table[name] / _PER_UNIT
+    converted = {
+        converted_name: table[name].astype("float64") / PER_UNIT
+        for name in table.columns
+        if (converted_name := name_converted(name))
+    }
     return table.assign(**converted)
 
 

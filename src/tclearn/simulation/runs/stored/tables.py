@@ -93,3 +93,13 @@ LATER_COLUMNS: Final = frozenset(
     }
 )
 """The columns that some runs lack, such as those of earlier releases."""
+
+PER_UNIT: Final = 1_000_000
+"""Scores are stored in millionths, and times in microseconds."""
+
+
+def name_converted(column: str) -> str | None:
+    """The name of a column in its usual unit, `x_score_fraction` or `x_s`; None if it has none."""
+    if column.endswith("_score"):
+        return f"{column}_fraction"
+    return f"{column.removesuffix('_us')}_s" if column.endswith("_us") else None

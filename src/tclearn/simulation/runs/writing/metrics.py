@@ -11,9 +11,9 @@ from tclearn.fl.readers.text import csv_text
 from tclearn.ledger.errors import StoreError
 
 from ...coalition.learning.training.update_log import UpdateRow
-from ...coalition.outcome import Outcome
+from ...coalition.outcome import Outcome, RoundRow
 from ...engine.payload import Work
-from ..stored.tables import COLUMNS, Kind
+from ..stored.tables import COLUMNS, PER_UNIT, Kind, name_converted
 
 
 def _of_origin(name: str, row: UpdateRow) -> object:
@@ -86,6 +86,16 @@ def tables(outcome: Outcome) -> dict[str, list[list[object]]]:
         "stages": outcome.stages,
     }
     return {name: [_cells(name, row) for row in rows[name]] for name in COLUMNS}
+
+
+def tabulate_round(row: RoundRow) -> dict[str, Any]:
+    """A block's row of the table of rounds, with scores also as fractions and times in seconds."""
+    cells: dict[str, Any] = dict(zip(COLUMNS["rounds"], _cells("rounds", row), strict=True))
+    return cells | {
+        converted: None if value is None else value / PER_UNIT
+        for name, value in cells.items()
+        if (converted := name_converted(name))
+    }
 
 
 def write_tables(outcome: Outcome, folder: Path) -> None:

@@ -1,21 +1,27 @@
 """Checks whether an interrupted run can be resumed here, and finds its inputs."""
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from tclearn.config.provenance import provenance
+from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import printable
 from tclearn.ledger import chain
 from tclearn.ledger.audit.reference import Reference
+from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import LEDGER_FOLDER, replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.reading import read_genesis_file
 from tclearn.ledger.format.block import Block, core_hash, written_by
+from tclearn.ledger.format.versions import CURRENT
 from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.folder_names import replica_name
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, is_ledger, segment_path
+from tclearn.loading.scenario import committed_scenario_digest
+from tclearn.osutil.directories import REMEDY
 from tclearn.osutil.unpacked import check_changeable
 from tclearn.version import __version__
 
@@ -25,7 +31,9 @@ from ...engine.directory import RunDirectory
 from ...engine.findings import Ending
 from ..reading.chain import open_chain
 from ..reading.inputs import RunInputs, rebuild
+from ..reading.results import RunResult, load_run
 from ..reading.scenario_check import IncomparableError
+from ..stored.recorded import private_lists
 from ..stored.walk import walk_sound
 from ..summary import read_summary, read_summary_json
 
@@ -55,6 +63,29 @@ def open_resumable(run: Path, data: Path | None) -> Iterator[ResumableRun]:
     with RunDirectory(run) as directory:
         directory.lock()
         yield ResumableRun(directory, *_read_inputs(run, data))
+
+
+def find_earlier_run(out: Path, scenario: Scenario) -> RunResult | None:
+    """Return the run of a scenario in a folder, in whatever state; None if there is no run.
+
+    Raises:
+        ReportError: The run is damaged.
+        StoreError: The run is one of another scenario.
+    """
+    if not os.path.lexists(out / SUMMARY_FILE):
+        return None
+    earlier = load_run(out)
+    if _identify(earlier.scenario) != _identify(scenario):
+        raise StoreError(
+            f"{out} contains a run of another scenario, seed or input file; it is kept; {REMEDY}"
+        )
+    return earlier
+
+
+def _identify(scenario: Scenario) -> tuple[object, ...]:
+    """All that the results and the exit status of a run depend on; files count by content."""
+    committed = committed_scenario_digest(scenario, CURRENT.number)
+    return committed, scenario.data.semantics, scenario.expect, list(private_lists(scenario))
 
 
 def _read_inputs(run: Path, data: Path | None) -> tuple[RunInputs, Reference]:

@@ -14,6 +14,7 @@ from tclearn.loading.pinned_files import note_unpinned, pin_model_checkpoints
 from tclearn.loading.scenario import read_plugin_sources
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.engines.engine import CALLS_PER_WORKER
+from tclearn.osutil.heartbeat import current_status
 from tclearn.osutil.workers import default_worker_count
 
 from ...coalition.baselines import count_authors
@@ -46,6 +47,7 @@ def open_workers(
         warn(f"worker processes would give different results, so none are started; {reason}")
         uses_processes = False
     workers = NO_WORKERS
+    current_status().worker_count = 1  # unless an engine starts
     with ExitStack() as stack:
         if uses_processes:
             for warning in note_unpinned((), scenario):

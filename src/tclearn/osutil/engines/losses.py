@@ -1,0 +1,27 @@
+"""Counts how often each call has lost its worker, so that no call is submitted for ever."""
+
+import pickle
+from collections import defaultdict
+from collections.abc import Callable, Hashable
+from concurrent.futures import Future
+from typing import Any
+from weakref import WeakKeyDictionary
+
+
+class LossCounter:
+    """The losses of each call. A call that is submitted again is recognised by its content."""
+
+    def __init__(self) -> None:
+        self._calls: WeakKeyDictionary[Future[Any], Callable[[], Any]] = WeakKeyDictionary()
+        self._incidents: defaultdict[int, set[Hashable]] = defaultdict(set)
+        """The incidents that each lost call has met, by the hash of the pickled call."""
+
+    def watch(self, future: Future[Any], call: Callable[[], Any]) -> None:
+        """Note the call that a future stands for."""
+        self._calls[future] = call
+
+    def count(self, lost: Future[Any], incident: Hashable) -> int:
+        """Record a loss, and return the number of different incidents that its call has met."""
+        incidents = self._incidents[hash(pickle.dumps(self._calls.pop(lost, None)))]
+        incidents.add(incident)
+        return len(incidents)

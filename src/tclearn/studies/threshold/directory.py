@@ -1,0 +1,136 @@
+"""The folder of a measurement, and the record by which ``--resume`` recognises its own work."""
+
+import shutil
+from collections.abc import Mapping
+from dataclasses import replace
+from itertools import takewhile
+from pathlib import Path
+from typing import Any, Final
+
+from pydantic import TypeAdapter, ValidationError
+
+from tclearn.config.errors import sanitise_input
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.digest import digest
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.format.versions import CURRENT
+from tclearn.loading.pinned_files import checkpoints_unchanged
+from tclearn.loading.scenario import committed_scenario_digest
+from tclearn.osutil.directories import REMEDY, ResultDirectory, iter_numbered_paths
+from tclearn.simulation.runs.reading.anchoring import ANCHOR_SUFFIX
+
+from ..errors import StudyError
+from ..execution.cell import software_versions
+from ..storage.identity import differences, digest_tasks
+from ..storage.store import THRESHOLD_FILE, read_json
+from .designs import design_model_study, plan_study
+from .result import FaultTolerance
+
+RECORD_FILE: Final = "measurement.json"
+"""The scenario's digest, the options and the versions on which a measurement depends."""
+FORK_FOLDER: Final = "fork"
+
+_LABEL: Final = "tclearn/threshold/v1"
+
+
+def describe_measurement(
+    scenario: Scenario, margin: str, seeds: int | None, *, quick: bool
+) -> dict[str, Any]:
+    """Return the content of `RECORD_FILE`. Files count by their contents, not by their paths."""
+    # The digest of a study's task adds the weights that a custom model loads.
+    with checkpoints_unchanged():
+        task_digests = digest_tasks(plan_study(design_model_study(scenario, (), "0 %", 1)))
+    scenario_digest = committed_scenario_digest(scenario, CURRENT.number)
+    return {
+        "environment": software_versions("learning"),
+        "margin": float(margin.removesuffix("%")),
+        "seeds": seeds,
+        "quick": quick,
+        "scenario": digest(_LABEL, [scenario_digest, task_digests]).hex(),
+    }
+
+
+class ThresholdDirectory(ResultDirectory):
+    """The folder of a measurement."""
+
+    first_file = RECORD_FILE
+
+    def occupied(self, entry: str) -> Exception:
+        """Return the error for a directory that is not empty."""
+        if self.has_begun():
+            return StoreError(
+                f"{self.path} contains a threshold; continue it with --resume, or {REMEDY}"
+            )
+        return super().occupied(entry)
+
+    def has_begun(self) -> bool:
+        """Whether the folder holds a measurement that can be recognised."""
+        with self.writing():
+            return (self.path / RECORD_FILE).exists()
+
+    def find_difference(self, record: Mapping[str, Any]) -> StudyError | None:
+        """The refusal to continue the folder's measurement as another; None if it is the same."""
+        for key, before, now in differences(read_json(self.path / RECORD_FILE) or {}, record):
+            name = sanitise_input(key.removeprefix("environment."))
+            what = f"{name} {sanitise_input(str(before))}, and this is {now}"
+            if key == "scenario":
+                what = "another scenario, seed or input file"
+            elif key in ("seeds", "quick"):
+                what = f"another choice of --{key}"
+            return StudyError(
+                f"{self.path} contains a threshold that was measured with {what}; it is kept; "
+                f"{REMEDY}"
+            )
+        return None
+
+    def read_finished(self, scenario: Scenario) -> FaultTolerance | None:
+        """Return the stored result; None if the measurement has not finished.
+
+        Raises:
+            StoreError: The result is damaged.
+        """
+        file = self.path / THRESHOLD_FILE
+        stored = read_json(file)
+        if stored is None or stored.get("extent") == "stopped":
+            return None
+        try:
+            fields = {**stored, "scenario": scenario, "path": self.path}
+            result = TypeAdapter(FaultTolerance).validate_python(fields)
+        except ValidationError:
+            raise StoreError(f"{file} is damaged; remove it, and --resume writes it anew") from None
+        # Texts list the rows in the order of their measurement. The folder may have moved.
+        rows = dict(sorted(result.thresholds.items(), key=lambda row: row[0] == "model"))
+        fork_run = result.fork_run and replace(result.fork_run, path=self.path / FORK_FOLDER)
+        return replace(result, thresholds=rows, fork_run=fork_run)
+
+    def clear_fork(self) -> Path:
+        """Remove the run of a fork that an interrupted measurement began, and return its path."""
+        path = self.path / FORK_FOLDER
+        with self.writing():
+            if path.exists():
+                shutil.rmtree(path)
+            path.with_name(FORK_FOLDER + ANCHOR_SUFFIX).unlink(missing_ok=True)
+        return path
+
+
+def find_resumable(
+    out: Path | None, default: Path, record: Mapping[str, Any]
+) -> ThresholdDirectory | None:
+    """Find a measurement in `out`, or else in the newest default folder; None if `out` has none.
+
+    Raises:
+        StudyError: There are only other measurements, or none in the default folders.
+    """
+    paths = [out] if out else list(takewhile(Path.exists, iter_numbered_paths(default)))
+    refusals = []
+    for directory in map(ThresholdDirectory, reversed(paths)):
+        if directory.has_begun():
+            refusal = directory.find_difference(record)
+            if refusal is None:
+                return directory
+            refusals.append(refusal)
+    if refusals:
+        raise refusals[0]
+    if out is None:
+        raise StudyError(f"{default} contains no threshold to resume; omit --resume to start one")
+    return None
