@@ -77,7 +77,9 @@ def read_results(folder):
     kept = files(Path(folder), but=("lock", "study.json", "threshold.html", "fork.anchor.json"))
     # Workers may compute replications ahead of need, and a run's signatures are randomised.
     return {
-        name: content.replace(str(folder).encode(), b"")
+        name: content.replace(f'": "{folder}'.encode(), b"")
+        if name == "threshold.json"
+        else content
         for name, content in kept.items()
         if not {"parts", "fork"} & set(Path(name).parts[:-1])
     }
@@ -244,7 +246,7 @@ def test_a_threshold_is_the_same_locally_on_dask_and_after_kills():
         options = "--engine", "dask", "--scheduler", running.scheduler_address
         for _ in range(tries(3, 12)):
             # The worker outlives each command, so the scheduler's count of tasks is a clock.
-            kill_at = running.scheduler.n_tasks + rng.randint(1, 90 // tries(3, 12))
+            kill_at = running.scheduler.n_tasks + rng.randint(1, 60 // tries(3, 12))
             process = forked(*THRESHOLD, *options, "--out", "remote", "--resume", cwd=Path.cwd())
             for poll in count():
                 if running.scheduler.n_tasks >= kill_at or process.returncode is not None:
@@ -252,7 +254,7 @@ def test_a_threshold_is_the_same_locally_on_dask_and_after_kills():
                 assert poll < 100 * TIME_LIMIT_S
                 time.sleep(0.01)
             process.kill()
-            assert ended(process)[0] in (-signal.SIGKILL, 3)
+            assert ended(process)[0] == -signal.SIGKILL
         result = api.threshold(
             "small.yaml", "remote", quick=True, seeds=2, resume=True, scheduler=options[-1]
         )
