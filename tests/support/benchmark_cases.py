@@ -131,6 +131,7 @@ CASES = (
     Case("performance.study_scaling --workers 4 --set scenario.rounds=1", "| 4 | # | # |"),
     Case("performance.study_workers --steps 1 --workers 2", "| 2 | # | # | - | - |"),
     Case("privacy.sum_differences", "8 | # | # | # | #"),
+    Case("performance.threshold_scaling --scenario tiny.yaml --quick", "| 64 | # |"),
     Case(
         "performance.threshold_speed --scenarios tiny.yaml",
         "threshold tiny.yaml: # s, or # times …",
