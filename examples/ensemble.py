@@ -21,7 +21,7 @@ What is not guaranteed
 The costs
     - No member sees the patients of another hospital. On non-IID data with a small G, the ensemble
       was therefore up to two points less accurate than a shared model in the manual's benchmark,
-      and up to four points when both were attacked.
+      and up to five points when both were attacked.
     - Secure aggregation is impossible, since the rule needs each update and its author. The model
       reveals what each hospital has learnt, and grows with the number of hospitals.
     - The checks of scores must be off (`validation.checks: []`). Attackers could otherwise lower
