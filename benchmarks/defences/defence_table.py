@@ -4,13 +4,14 @@
         [--set KEY=VALUE ...]
 
 f attackers meet a coalition of 3f + 1 hospitals. The command itself would first try fewer
-attackers, and would also attack the ledger. `--only` limits the search to poison, to ALIE with a
-negative strength, to sabotage, or to one of its tactics. `--flippers 3 4` replaces the search by
-one plan: these hospitals flip their updates with a factor of 20, and hide honest ones.
+attackers, and would also attack the ledger. `--only` limits the search to poison, to the shifts of
+ALIE and Min-Max, to sabotage, or to one of its tactics. `--flippers 3 4` replaces the search by one
+plan: these hospitals flip their updates with a factor of 20, and hide honest ones.
 """
 
 import argparse
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final
 
 from tclearn.config.faults import TACTICS
@@ -76,12 +77,14 @@ class _PoisonSearch(WorstAttackSearch):
         return []
 
 
-def _list_negative_alie(scorer: Scorer, count: int) -> list[AttackPlan]:
-    """Each negative strength of the search, by the last leaders, with and without hiding."""
+def _list_shifts(scorer: Scorer, count: int) -> list[AttackPlan]:
+    """ALIE and Min-Max to both sides, by the last leaders, with and without hiding."""
     team = [*dict.fromkeys((*scorer.find_leaders()[::-1], *scorer.scenario.hospitals))][:count]
+    roles = [Role("a-little", sign * size) for size in NEGATIVE_DEVIATIONS for sign in (1, -1)]
+    roles += [Role("min-max", settings={"direction": side}) for side in ("add", "subtract")]
     plans = (
-        AttackPlan.with_same_role(Role("a-little", deviations, hiding=hiding), team)
-        for deviations in NEGATIVE_DEVIATIONS
+        AttackPlan.with_same_role(replace(role, hiding=hiding), team)
+        for role in roles
         for hiding in (None, Hiding())
     )
     return [plan for plan in plans if fits(plan, scorer.scenario)]
@@ -95,8 +98,8 @@ def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None)
     plans = [plan for plan in search.list_withholdings(count) if plan.name == "sabotage"]
     if only in TACTICS:
         plans = [plan for plan in plans if only in plan.fault.get("tactics", ())]
-    if only == "negative-alie":
-        plans = _list_negative_alie(scorer, count)
+    if only == "shifts":
+        plans = _list_shifts(scorer, count)
     if not plans:
         raise SystemExit(f"--only {only} does not fit this defence")
     if len(plans) > 1:
@@ -136,7 +139,7 @@ def main() -> None:
     parser.add_argument("--attackers", nargs="+", type=int, default=[2])
     parser.add_argument("--seeds", type=int, default=10, help="those that measure the attack")
     parser.add_argument("--search-seeds", type=int, default=4, help="those that choose it")
-    parser.add_argument("--only", choices=("poison", "negative-alie", "sabotage", *TACTICS))
+    parser.add_argument("--only", choices=("poison", "shifts", "sabotage", *TACTICS))
     parser.add_argument("--flippers", nargs="+", type=int, metavar="HOSPITAL")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     parser.add_argument("--faults", action="store_true", help="also print each plan")

@@ -38,7 +38,7 @@ SHOWN = (
 COLUMN_COUNT = 100
 """Width of the terminal that the README shows."""
 OMITTED = "…"
-CAVEAT = re.compile(r"warning|[Nn]ot |  - |(limits|untried|backdoor|faults) ")
+CAVEAT = re.compile(r"warning|[Nn]ot |  - |(limits|timing|untried|backdoor|faults) ")
 """The beginning of a line that the README must not omit."""
 
 FORMS = (
