@@ -70,7 +70,7 @@ from .memberships import Members, count_revealing, list_memberships
 from .misfits import Misfits
 from .model_threshold import ModelThreshold, find_model_threshold, list_untried
 from .progress import ToleranceProgress, WorkMeter
-from .result import UNMEASURED, FaultTolerance, ForkRun, ModelScores, Tolerance
+from .result import FAILURES, UNMEASURED, FaultTolerance, ForkRun, ModelScores, Tolerance
 from .run_cache import RememberingEngine, overhead_of
 from .saved_runs import SavedRuns
 from .scoring import SEEDS_MAX, Scorer
@@ -134,7 +134,8 @@ class _LedgerProgress(Progress):
 
     def replications(self, cell: Cell, count: int) -> None:
         faulty = cell.task.faulty
-        attack = f"{cell.axes['failure']} with {plural(faulty, 'attacker')}"
+        failure = FAILURES.get(str(cell.axes["failure"]), "crashes cut off a hospital")
+        attack = f"testing whether {failure} with {plural(faulty, 'attacker')}"
         self._meter.working(attack if faulty else "no attack")
 
     def provisional(self, facts: StudyFacts) -> None:
