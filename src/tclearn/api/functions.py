@@ -317,11 +317,12 @@ def audit(
         >>> print(report.judgement)
         VALID
     """
+    from tclearn.osutil.heartbeat import Status, heartbeat
     from tclearn.osutil.library_call import library_call
 
     from .analyses import audit_directory
 
-    with library_call(allow_code=allow_code):
+    with library_call(allow_code=allow_code), heartbeat(Status("auditing")):
         return audit_directory(
             directory,
             level=level,
@@ -358,11 +359,12 @@ def replay(
         >>> replay.exit_status  # 0 means that everything was compared, and is equal
         0
     """
+    from tclearn.osutil.heartbeat import Status, heartbeat
     from tclearn.osutil.library_call import library_call
 
     from .analyses import replay_directory
 
-    with library_call(allow_code=allow_code):
+    with library_call(allow_code=allow_code), heartbeat(Status("replaying")):
         return replay_directory(directory, data)
 
 
