@@ -85,9 +85,10 @@ def read_yaml_trust(document: Document) -> TrustGraph:
 
 def _has_fixed_sets(document: Document) -> bool:
     """Whether the file names a protocol in which no node can announce a false quorum set."""
-    name = document.tree.get("protocol", {}).get("name")
-    if name is None:
+    protocol = document.tree.get("protocol")
+    if not isinstance(protocol, dict) or "name" not in protocol:
         return False
+    name = protocol["name"]
     try:
         return not ProtocolSection.model_validate({"name": name}).announces_quorum_sets
     except ValidationError:

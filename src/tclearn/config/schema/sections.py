@@ -136,7 +136,7 @@ class ProtocolSection(SectionWithTimeouts):
     @property
     def announces_quorum_sets(self) -> bool:
         """Whether votes carry quorum sets, so that a Byzantine hospital can claim a false one."""
-        return self.name == "scp"
+        return str(self.name) == "scp"
 
     @model_validator(mode="before")
     @classmethod
