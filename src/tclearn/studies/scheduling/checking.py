@@ -24,7 +24,12 @@ from ..storage.kernels import KernelRecord
 def check_cells(
     plan: StudyPlan, engine: Engine, kernels: KernelRecord, stopped: Callable[[], bool]
 ) -> bool:
-    """Raise the error of the first cell that cannot start; return False if `stopped`."""
+    """Raise the error of the first cell that cannot start; return False if `stopped`.
+
+    Args:
+        kernels: The study's record of processor-dependent numerical routines. It rejects a worker
+            whose floating-point rounding differs from that of the saved replications.
+    """
     if plan.study.fidelity == "protocol":
         _check_adversaries(plan)
         return True  # `plan` has built these trials
@@ -62,7 +67,10 @@ def check_cells(
 
 
 def _check_adversaries(plan: StudyPlan) -> None:
-    """Refuse a family that nothing attacks, because it would tolerate every number.
+    """Refuse a family of cells for which none of the study's adversaries can run.
+
+    That happens if `exploration` is the only one, and there are too many hospitals for it. No run
+    would be attacked, so the study would report that any number of faulty hospitals is tolerated.
 
     Planning lets it pass, so that the other cells of a stored study can still be shown.
     """
