@@ -119,6 +119,8 @@ def sample_lone_hospitals(
     spec: ModelSpec, hospital_count: int, semantics: Semantics, *, by_site: bool
 ) -> range:
     """Pick the hospitals that train alone: all, or evenly spaced ones if there are many."""
+    if not semantics.trains_lone_hospitals_on_l:
+        return range(hospital_count)
     if by_site and spec.is_linear and semantics.tunes_baselines:
         return range(hospital_count)
     return space_evenly(hospital_count, ALONE_MAX if spec.net is None else ALONE_NETWORKS_MAX)
@@ -163,10 +165,9 @@ def list_learners(
     public = [cohort.global_set, *root]
     if semantics.trains_lone_hospitals_on_l:
         hospital_sets = [[share.train, share.local] for share in shares]
-        lone_hospitals = sample_lone_hospitals(spec, len(shares), semantics, by_site=by_site)
     else:
         hospital_sets = [[share.train] for share in shares]
-        lone_hospitals = range(len(shares))
+    lone_hospitals = sample_lone_hospitals(spec, len(shares), semantics, by_site=by_site)
     with_global = lone_hospitals if by_site else space_evenly(len(shares), WITH_GLOBAL_MAX)
 
     method = _choose_method(spec, cohort, training, semantics)

@@ -100,11 +100,11 @@ def test_the_files_do_not_depend_on_workers_or_interruptions(tmp_path):
         run_study(study, resumed, engine=Here(), stopped=lambda: any(resumed.glob("*/*.jsonl")))
     assert not (resumed / "curves.csv").exists()
     run_study(study, resumed, engine=Here(), resume=True)
-    for name in ("curves.csv", "recalls.csv"):
+    for name in ("curves.csv", "recalls.csv", "hospitals.csv"):
         assert len({(folder / name).read_bytes() for folder in tmp_path.iterdir()}) == 1
 
 
-@pytest.mark.parametrize("name", ["curves", "recalls"])
+@pytest.mark.parametrize("name", ["curves", "recalls", "hospitals"])
 def test_python_returns_the_table_of_the_file(results, name):
     stored = pd.read_csv(results.path / f"{name}.csv", dtype={"cell": str})
     pd.testing.assert_frame_equal(getattr(load_study(results.path), name), stored)
@@ -137,6 +137,7 @@ def test_a_study_of_release_0_12_has_curves_on_g_and_keeps_its_columns(results, 
     last = old.curves.groupby(["cell", "replication"]).last()
     assert list(last["validation_score_fraction"]) == list(old.replications["final_score_fraction"])
     assert old.curves["test_score_fraction"].isna().all()
+    assert old.hospitals.empty
     assert len(old.recalls) == 2 * len(old.replications)
 
     old_columns = list(pd.read_csv(folder / "results.csv").drop(columns=list(old.axes)))
@@ -154,4 +155,5 @@ def test_a_study_without_training_has_no_curves(tmp_path):
     run_study(planned(RATES, "replications=1"), tmp_path, engine=Here())
     assert not (tmp_path / "curves.csv").exists()
     assert not (tmp_path / "recalls.csv").exists()
+    assert not (tmp_path / "hospitals.csv").exists()
     assert load_study(tmp_path).curves.empty

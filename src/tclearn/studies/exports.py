@@ -13,11 +13,12 @@ from tclearn.formatting.parts import Table
 from .presentation.description import add_conditions
 from .presentation.fewest import fewest_table, has_failure_curves
 from .presentation.overview import has_overview, overview_tables
-from .results import StudyResults, iter_curves, iter_recalls
+from .results import StudyResults, iter_curves, iter_hospitals, iter_recalls
 from .results_schema import StudyFacts
 from .storage.store import (
     CSV_FILE,
     CURVES_FILE,
+    HOSPITALS_FILE,
     LATEX_FILE,
     MARKDOWN_FILE,
     RECALLS_FILE,
@@ -34,6 +35,7 @@ def write_exports(directory: StudyDirectory, results: StudyResults) -> None:
     _write_csv(directory, CSV_FILE, results.iter_replications)
     _write_csv(directory, CURVES_FILE, partial(iter_curves, results))
     _write_csv(directory, RECALLS_FILE, partial(iter_recalls, results))
+    _write_csv(directory, HOSPITALS_FILE, partial(iter_hospitals, results))
     if tables := list(_list_tables(results.facts)):
         directory.write(MARKDOWN_FILE, "\n".join(map(_as_markdown, tables)).encode())
         directory.write(LATEX_FILE, "\n".join(map(latex_table, tables)).encode())

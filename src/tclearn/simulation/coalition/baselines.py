@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.scenario import Scenario
@@ -38,6 +39,16 @@ _PROGRESS: Final[ContextVar[Progress]] = ContextVar("progress", default=lambda _
 
 
 @dataclass(frozen=True, slots=True)
+class LoneScores:
+    """The scores of the model that one hospital trains alone, in millionths."""
+
+    on_all: int
+    """The score on the whole test set."""
+    at_site: int | None
+    """The score on the hospital's own test patients; None if it has none, or too few."""
+
+
+@dataclass(frozen=True, slots=True)
 class BaselineScores:
     """The mean scores of the models without a coalition, in millionths."""
 
@@ -47,6 +58,8 @@ class BaselineScores:
     """The scores on each site's own test patients, by the keys of `sites.OWN_MODELS`."""
     failures: Mapping[str, str] = field(default_factory=dict)
     """The reason for each baseline that is left out."""
+    alone: Mapping[int, LoneScores] = field(default_factory=dict)
+    """By position in the scenario, the scores of each hospital that has trained alone."""
 
 
 def _count_bytes(trained: tuple["BaselineModels", Mapping[str, str]]) -> int | None:
@@ -97,12 +110,34 @@ def measure_baselines(
         },
         {name: assignment.score(score) for name, assignment in own_models.items()},
         failures,
+        _score_lone_hospitals(scenario, coalition, models.get("local", ())),
     )
     if key is not None and not failures:
         if len(_SCORES) >= _SCORES_SIZE_MAX:
             _SCORES.clear()
         _SCORES[key] = scores
     return scores, models
+
+
+def _score_lone_hospitals(
+    scenario: Scenario, coalition: "Coalition", models: Sequence["HeldOutModel"]
+) -> dict[int, LoneScores]:
+    """Assign the models of the `local` baseline to the hospitals that trained them."""
+    from tclearn.fl.training.baselines import sample_lone_hospitals
+
+    from .sites import list_sites, score_at_site
+
+    if not models:
+        return {}
+    sites = list_sites(scenario, coalition)
+    plan = coalition.plan
+    positions = sample_lone_hospitals(
+        plan.model, len(scenario.hospitals), plan.semantics, by_site=bool(sites)
+    )
+    return {
+        position: LoneScores(model.score_ppm, site and score_at_site(coalition, site, model.rows))
+        for position, model, site in zip_longest(positions, models, sites)
+    }
 
 
 def score_run_baselines(

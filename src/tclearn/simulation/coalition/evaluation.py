@@ -16,7 +16,13 @@ from tclearn.fl.tasks import Tallies
 from tclearn.ledger.format.selection import count_tolerated
 
 from .backdoors import list_planted, measure_triggers
-from .baselines import BaselineScores, ScoredBaselines, measure_baselines, score_run_baselines
+from .baselines import (
+    BaselineScores,
+    LoneScores,
+    ScoredBaselines,
+    measure_baselines,
+    score_run_baselines,
+)
 from .bootstrap import Coalition
 from .held_out import score_held_out
 from .sites import assign_to_sites, list_sites
@@ -53,6 +59,8 @@ class HeldOutScores:
     each site's own test patients."""
     failures: Mapping[str, str] = field(default_factory=dict)
     """The reason for each baseline that is left out."""
+    alone: Mapping[int, LoneScores] = field(default_factory=dict)
+    """By position in the scenario, the scores of each hospital that has trained alone."""
 
     @property
     def triggered(self) -> int | None:
@@ -106,6 +114,7 @@ def evaluate_on_test(
         rows=scored.rows,
         site_gains=site_gains,
         failures=baseline_scores.failures,
+        alone=baseline_scores.alone,
     )
 
 

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tclearn.config.scenario import BY_SITE, Scenario
+from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.data import Cohort, Samples, Share
 from tclearn.fl.evaluation.gain import Assignment, SquaredErrors
 from tclearn.fl.evaluation.performance import Evaluation
@@ -40,19 +41,28 @@ class Site:
 
 def list_sites(scenario: Scenario, coalition: Coalition) -> list[Site]:
     """The sites that train alone, in the order of their models; empty if T has none of theirs."""
+    sites = list_all_sites(scenario, coalition)
+    if not sites or not scenario.data.behaviour.measures_gains:
+        return []
+    spec, semantics = coalition.plan.model, scenario.data.behaviour
+    positions = sample_lone_hospitals(spec, len(sites), semantics, by_site=True)
+    lone_sites = [sites[position] for position in positions]
+    return lone_sites if any(len(site.test_rows) for site in lone_sites) else []
+
+
+def list_all_sites(scenario: Scenario, coalition: Coalition) -> list[Site]:
+    """The site of each hospital; empty unless the hospitals are sites, and their models predict."""
     cohort, data = coalition.cohort, scenario.data
     if cohort.sites is None or data.partition != BY_SITE or data.wards > 1:
         return []
-    if coalition.plan.model.task.is_policy or not data.behaviour.measures_gains:
+    if coalition.plan.model.task.is_policy:
         return []
     test_sites = cohort.sites[cohort.test_set.source_rows]
-    sites = []
-    spec = coalition.plan.model
-    for position in sample_lone_hospitals(spec, len(cohort.shares), data.behaviour, by_site=True):
-        share = cohort.shares[position]
-        number = _find_site(cohort.sites, share)
-        sites.append(Site(cohort.site_names[number], share, np.flatnonzero(test_sites == number)))
-    return sites if any(len(site.test_rows) for site in sites) else []
+    numbers = [_find_site(cohort.sites, share) for share in cohort.shares]
+    return [
+        Site(cohort.site_names[number], share, np.flatnonzero(test_sites == number))
+        for number, share in zip(numbers, cohort.shares, strict=True)
+    ]
 
 
 def _find_site(sites: NDArray[np.int64], share: Share) -> int:
@@ -100,6 +110,14 @@ def assign_to_sites(
     """Let one model for each site serve that site's test patients."""
     scored_models = [model for model in models if model]
     return assign_rows(coalition, scored_models, [site.test_rows for site in sites])
+
+
+def score_at_site(coalition: Coalition, site: Site, model: Evaluation | None) -> int | None:
+    """The score of a model on a site's test patients; None if they do not define one."""
+    try:
+        return assign_to_sites(coalition, [site], [model]).score(coalition.plan.reported_score)
+    except PluginError:
+        return None  # a user's score may need more patients than the site has
 
 
 def assign_own_models(

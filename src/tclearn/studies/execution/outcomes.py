@@ -24,6 +24,7 @@ from tclearn.simulation.runs.measurements.performance_files import group_by_site
 from ..faults.empty_slots import account_for_time_limit
 from ..faults.idle_faults import count_idle_faults
 from ..measures import (
+    BY_HOSPITAL,
     CURVE,
     JACKKNIFE,
     MEASURES,
@@ -38,6 +39,7 @@ from ..measures import (
 )
 from ..measures.rows import CAUGHT, CAUGHT_MEASURES, DECIDING, FAILED_BASELINES
 from ..measures.run_readings import RunReadings
+from .hospitals import measure_hospitals
 from .patient_sets import count_class_patients, count_patients, describe_sets, jackknife_test_set
 
 
@@ -113,6 +115,7 @@ def _measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition)
     """The scores by class and by site, and the facts about T and G that intervals need."""
     sets = describe_sets(scenario, coalition.cohort)
     details: dict[str, Value] = {SAMPLING: sets}
+    details[BY_HOSPITAL] = measure_hospitals(scenario, outcome, coalition)
     if deciding := find_deciding_settings(scenario, coalition.cohort, outcome):
         details[DECIDING] = [finding.value for finding in deciding]
     test_result = outcome.on_test

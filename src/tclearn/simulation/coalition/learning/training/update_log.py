@@ -73,6 +73,8 @@ class UpdateRow:
     slot: int
     instance: str
     origin: Origin
+    row_count: int
+    """The number of training rows that the update states."""
     refused_by: tuple[str, ...]
     """The instances that found the update's proof invalid."""
     fate: UpdateOutcome
@@ -178,6 +180,7 @@ class UpdateLog:
             slot=slot,
             instance=instance,
             origin=origin,
+            row_count=_read_row_count(entry),
             refused_by=tuple(sorted(self._refused.get(name, ()))),
             fate=UpdateOutcome.OUTRANKED if is_dropped else outcome,
             # After a fork, another branch may have used the update.
@@ -190,3 +193,9 @@ class UpdateLog:
 def _identify(entry: UpdateEntry) -> str:
     proof = "" if entry.proof is None else entry.proof.hex()
     return f"{entry.author} {entry.update.hex()} {entry.sample_count} {proof}"
+
+
+def _read_row_count(identity: str) -> int:
+    """The row count in a result of `_identify`, which is all that a resume point saves."""
+    _author, _update, row_count, _proof = identity.rsplit(" ", 3)
+    return int(row_count)
