@@ -10,7 +10,6 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.scenario import Scenario
@@ -134,10 +133,11 @@ def _score_lone_hospitals(
     positions = sample_lone_hospitals(
         plan.model, len(scenario.hospitals), plan.semantics, by_site=bool(sites)
     )
-    return {
-        position: LoneScores(model.score_ppm, site and score_at_site(coalition, site, model.rows))
-        for position, model, site in zip_longest(positions, models, sites)
-    }
+    scores = {}
+    for index, (position, model) in enumerate(zip(positions, models, strict=True)):
+        at_site = score_at_site(coalition, sites[index], model.rows) if sites else None
+        scores[position] = LoneScores(model.score_ppm, at_site)
+    return scores
 
 
 def score_run_baselines(

@@ -21,7 +21,7 @@ _WORDS: Final = {
     Deciding.POISONERS: "poisoners outnumber combination.declared_faulty",
     Deciding.WEIGHTS: "hospitals of very different sizes get equal weights",
     Deciding.REJECTIONS: "validation rejected most models",
-    Deciding.TOP_UP: "many hospitals were topped up to ten patients, which reduces the skew",
+    Deciding.TOP_UP: "the skew was reduced by topping up many hospitals to ten patients",
 }
 
 
