@@ -14,6 +14,7 @@ from ..definition.claims import Expectation
 from ..definition.expectations import CellCheck, Claim, Reading, format_bound
 from ..definition.selections import Selection
 from ..measures import FAILURES, find_measure
+from ..measures.targets import TRIGGER_RATE
 from ..results_schema import CellEstimate, CellResult, StudyFacts
 from ..statistics import Interval, quantile_interval
 from ..wording.captions import name_harm, name_measure, name_statistic
@@ -217,8 +218,19 @@ class _CellJudge:
             if gap.compare(0) != "undecided":
                 value = format_value(gap.value, quantity)
                 return gap, f"paired difference {value} in all {gap.identical_seeds} seeds"
+        if is_alike and reading.of == TRIGGER_RATE and self._are_means(reading, reference):
+            # The mean of a control may be that of another target; only its rows have them all.
+            gap = self._paired(reading.of, reading.cell, reference.cell)
+            if not self._by_intervals and gap.value is not None:
+                gap = replace(gap, interval=Interval(gap.value, gap.value))
+            return gap, f"paired difference {format_value(gap.value, reading.quantity.difference)}"
         gap = subtract_unpaired(self._read_mean(reading), self._read_mean(reference))
         return gap, f"{self._describe(reading)} against {self._describe(reference)}"
+
+    def _are_means(self, *readings: Reading) -> bool:
+        """Whether some readings are means of cells that all ran the same seeds."""
+        are_asked = any(reading.is_asked for reading in readings)
+        return self._kind == "mean" or not (are_asked or self._kind == "threshold")
 
     def _read_estimate(self, reading: Reading) -> CellEstimate:
         cell = self._cells[reading.cell]

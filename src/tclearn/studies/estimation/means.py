@@ -23,6 +23,7 @@ from typing import Any, TypeAlias
 from tclearn.config.schema.units import PPM
 
 from ..measures import JACKKNIFE, MEASURES, METRIC, SAMPLING, Measure, Quantity
+from ..measures.targets import match_targets
 from ..results_schema import Origin, PatientSet
 from ..statistics import (
     Interval,
@@ -102,7 +103,7 @@ def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) ->
     """Estimate a measure in `rows` minus that in `others`, over the seeds that both measured."""
     pairs = [
         (one, other)
-        for one, other in zip(rows, others, strict=False)
+        for one, other in map(match_targets, rows, others)
         if one.get(of) is not None and other.get(of) is not None
     ]
     gaps = [one[of] - other[of] for one, other in pairs]

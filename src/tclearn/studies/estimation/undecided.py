@@ -23,7 +23,7 @@ def add_undecided(
     Args:
         references: The id of each cell's reference under `question.against`.
     """
-    undecided = []
+    undecided: list[UndecidedComparison] = []
     rankings = list_rankings(results)
     for ranking in rankings:
         if len(undecided) < _COMPARISONS_MAX:
