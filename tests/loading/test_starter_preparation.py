@@ -165,7 +165,8 @@ def test_many_categories_are_kept_if_most_rows_have_a_frequent_one(tmp_path, cou
     frame = draw_patients(len(codes), log_odds=-1).assign(procedure=[f"op-{n}" for n in codes])
     scenario = load(write_starter(tmp_path, frame))
     assert ("procedure" in scenario.data.columns.categories) == is_kept
-    assert scenario.training.weight_decay < 0.05  # pooled categories must not raise the penalty
+    # Four measurements, the frequent categories, and at most one feature for all rare ones.
+    assert scenario.training.weight_decay < 4.2 * (5 + sum(n > 2 for n in counts)) / len(codes)
     if not is_kept:
         check = inspect_data_file(str(tmp_path / "patients.csv"))
         assert any("data.columns.categories" in text for text in check.dictionary.remarks)
