@@ -48,17 +48,20 @@ def test_every_answer_of_quorums_follows_the_protocol(tmp_path, protocol, thresh
     assert bool(ask_quorums(file, "--faulty", "a,c")["disjoint_quorums"]) == (protocol == "scp")
 
 
-@pytest.mark.parametrize(("protocol", "threshold"), THRESHOLDS)
+@pytest.mark.parametrize(("protocol", "threshold"), [*THRESHOLDS, ("PBFT", 4)])
 def test_a_file_with_only_a_protocol_is_analysed_under_it(tmp_path, protocol, threshold):
     file = tmp_path / "protocol.yaml"
     file.write_text(json.dumps({"protocol": coalition(protocol)["protocol"]}), "utf-8")
-    assert ask_quorums(file, "--only", "split")["smallest"]["upper"] == threshold
+    answer = ask_quorums(file, "--only", "split")
+    assert (answer["smallest"]["upper"], answer["remarks"]) == (threshold, [])
 
 
-def test_a_file_with_an_unknown_protocol_is_rejected(tmp_path):
+def test_a_file_with_an_unknown_protocol_is_analysed_under_scp_with_a_remark(tmp_path):
     file = tmp_path / "protocol.yaml"
     file.write_text(json.dumps({"protocol": coalition("pbtf")["protocol"]}), "utf-8")
-    assert called("quorums", file)[0] == 2
+    answer = ask_quorums(file, "--only", "split")
+    assert answer["smallest"]["upper"] == 2
+    assert ["pbtf" in remark for remark in answer["remarks"]] == [True]
 
 
 @pytest.mark.parametrize(("protocol", "threshold"), THRESHOLDS[:2])

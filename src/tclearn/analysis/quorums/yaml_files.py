@@ -4,6 +4,7 @@ Slices are listed as in Mazières, The Stellar Consensus Protocol (2015), sectio
 """
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from pydantic import ValidationError
@@ -80,20 +81,20 @@ def read_yaml_trust(document: Document) -> TrustGraph:
     if not 1 <= len(declared) <= NODES_MAX:
         raise TrustError(f"{source}: expected 1 to {NODES_MAX} nodes, found {len(declared)}")
     members = tuple(TrustNode(node, node, {}) for node in declared)
-    return TrustGraph(source, members, declared, has_fixed_sets=_has_fixed_sets(document))
+    return _apply_protocol(TrustGraph(source, members, declared), document.tree.get("protocol"))
 
 
-def _has_fixed_sets(document: Document) -> bool:
-    """Whether the file names a protocol in which no node can announce a false quorum set."""
-    protocol = document.tree.get("protocol")
-    if not isinstance(protocol, dict) or "name" not in protocol:
-        return False
-    name = protocol["name"]
+def _apply_protocol(graph: TrustGraph, section: object) -> TrustGraph:
+    """Analyse a graph under the protocol that its file names; by default, under SCP."""
+    if not isinstance(section, dict) or "name" not in section:
+        return graph
+    name = str(section["name"])
     try:
-        return not ProtocolSection.model_validate({"name": name}).announces_quorum_sets
+        protocol = ProtocolSection.model_validate({"name": name.lower()})
     except ValidationError:
-        place, found = document.where(("protocol", "name")), sanitise_input(str(name))
-        raise TrustError(f"{place}: expected a protocol, such as scp, found '{found}'") from None
+        note = f"The protocol '{sanitise_input(name)}' is unknown, so the analysis assumes SCP."
+        return replace(graph, notes=(note,))
+    return replace(graph, has_fixed_sets=not protocol.announces_quorum_sets)
 
 
 def _find_path(tree: Mapping[str, Any], source: str) -> tuple[str, ...]:
