@@ -70,3 +70,14 @@ def test_compare_counts_the_attackers_and_groups_for_the_protocol(tmp_path, prot
     run = store_run(tmp_path, **coalition(protocol), rounds=1, tags=tags)
     facts = {name: value for name, _, value in list_design_facts(run, None, ["site"])}
     assert facts["liars to fork"] == facts["groups to fork (site)"] == threshold
+
+
+@pytest.mark.parametrize(("protocol", "is_weakened"), [("scp", True), ("pbft", False)])
+def test_a_run_warns_of_a_new_quorum_set_only_if_it_weakens_its_protocol(
+    tmp_path, protocol, is_weakened
+):
+    keys = coalition(protocol)
+    keys["protocol"]["quorum_sets"] = {"default": SETS["default"]}
+    request = {"kind": "trust", "hospital": "b", "from_round": 1, "quorum_sets": {"b": SETS["b"]}}
+    run = store_run(tmp_path, **keys, rounds=2, notices=[request])
+    assert any("against forks" in warning for warning in run.facts.warnings or ()) == is_weakened

@@ -192,6 +192,7 @@ def add_governance(
     if is_halt_expected and not requests and expected[Invariant.REQUESTS] is Status.HELD:
         # Only the end of the ledger decides this invariant, and the scenario allows that none came.
         expected[Invariant.REQUESTS] = Status.ANY
+    has_fixed_sets = not scenario.protocol.announces_quorum_sets
     warnings = (
         *outcome.warnings,
         *(f"open request, never decided: {request}" for request in requests),
@@ -203,7 +204,7 @@ def add_governance(
             f"{node} has withdrawn all its rows, but rounds wait for its update until it leaves"
             for node in sorted(agenda.emptied & state.members.nodes.keys())
         ),
-        *describe_weakenings(state.memberships),
+        *describe_weakenings(state.memberships, has_fixed_sets=has_fixed_sets),
     )
     return replace(outcome, findings=findings, expected=expected, warnings=warnings)
 

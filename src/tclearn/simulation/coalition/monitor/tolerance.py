@@ -1,6 +1,7 @@
 """The faulty hospitals that quorum sets tolerate, and the changes that lower their number."""
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import count, pairwise
 from typing import Final, NamedTuple
 
@@ -22,9 +23,17 @@ class _Tolerated(NamedTuple):
         return str(self.least) if is_exact else f"between {self.least} and {self.most}"
 
 
-def describe_weakenings(memberships: Sequence[Membership]) -> Iterator[str]:
-    """Yield a warning for each change after which fewer hospitals can halt or fork the ledger."""
-    searches = {"halts": _bound_failures, "forks": _bound_liars}
+def describe_weakenings(
+    memberships: Sequence[Membership], *, has_fixed_sets: bool = False
+) -> Iterator[str]:
+    """Yield a warning for each change after which fewer hospitals can halt or fork the ledger.
+
+    With `has_fixed_sets`, the protocol ignores the quorum sets that Byzantine hospitals announce.
+    """
+    searches: dict[str, Callable[[QuorumSets], _Tolerated]] = {
+        "halts": _bound_failures,
+        "forks": partial(_bound_liars, has_fixed_sets=has_fixed_sets),
+    }
     for before, after in pairwise(memberships):
         if before.quorum_sets == after.quorum_sets:
             continue
@@ -68,7 +77,7 @@ def _bound_failures(sets: QuorumSets) -> _Tolerated:
     return _Tolerated(_count_below(blocking.lower, sets), _count_below(blocking.upper, sets))
 
 
-def _bound_liars(sets: QuorumSets) -> _Tolerated:
+def _bound_liars(sets: QuorumSets, *, has_fixed_sets: bool) -> _Tolerated:
     """The number of arbitrary hospitals that may equivocate without forking the ledger."""
     shared = _shared_flat_set(sets)
     if shared is not None:
@@ -77,7 +86,8 @@ def _bound_liars(sets: QuorumSets) -> _Tolerated:
         return _Tolerated(liar_count, liar_count)
     from tclearn.consensus.quorums.analysis import Engine, Fbas, minimum_splitting_set
 
-    splitting = minimum_splitting_set(Fbas(sets), _limit_steps(), Engine.PYTHON)
+    fbas = Fbas(sets, has_fixed_sets=has_fixed_sets)
+    splitting = minimum_splitting_set(fbas, _limit_steps(), Engine.PYTHON)
     return _Tolerated(_count_below(splitting.lower, sets), _count_below(splitting.upper, sets))
 
 
