@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.ledger.storage.segments import segment_path
-from tests.support.program import one_object, tclearn
+from tests.support.program import called, one_object, tclearn
 
 SMALL = (
     "--set",
@@ -77,6 +77,22 @@ def test_an_anchor_sees_a_tail_that_was_cut_where_the_run_itself_looks_unfinishe
     sound = tclearn("audit", run, "--anchor", tmp_path / "kept.json", "--json", cwd=tmp_path)
     assert one_object(sound.stdout)["verdict"] == "VALID"
     assert not any("anchor" in each for each in one_object(sound.stdout)["not_ruled_out"])
+
+
+def test_an_anchor_without_room_for_witnesses_says_so_and_still_sees_a_cut_tail(
+    run: Path, copy: Path, tmp_path: Path, monkeypatch
+) -> None:
+    whole, small = tmp_path / "whole.json", tmp_path / "small.json"
+    assert called("anchor", run, "--out", whole)[0] == 0
+    size_max = whole.stat().st_size - 1
+    monkeypatch.setattr("tclearn.ledger.transparency.anchor.ANCHOR_SIZE_MAX", size_max)
+    _, said, _ = called("anchor", run, "--out", small, "--json")
+    assert {each["cosignatures"] for each in one_object(said)["replicas"]} == {1}
+
+    cut_after(copy, "hospital-1", 3)
+    for folder, verdict in (run, "VALID"), (copy, "INVALID"):
+        _, said, _ = called("audit", folder, "--anchor", small, "--json")
+        assert one_object(said)["verdict"] == verdict
 
 
 def test_an_anchor_of_another_run_does_not_fit(run: Path, twins: Path, tmp_path: Path) -> None:

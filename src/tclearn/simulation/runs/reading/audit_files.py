@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -96,11 +97,14 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
     if (doubt := SIGNED_AGAIN.format(path)) in report.gaps:
         raise StoreError(f"{doubt} Keep it, and give another --out")
     anchor = build_anchor(run, {fault.node for fault in report.recorded})
+    content = format_anchor(anchor)
     if earlier is None:
-        write_new({path: format_anchor(anchor)})
+        write_new({path: content})
     else:
-        _write_over(path, format_anchor(anchor))
-    return anchor
+        _write_over(path, content)
+    # The file of a large coalition has fewer signatures than its replicas.
+    written = {head.replica: head for head in parse_anchor(content).replicas}
+    return replace(anchor, replicas=tuple(written[head.replica] for head in anchor.replicas))
 
 
 def _read_earlier_anchor(path: Path) -> Anchor | None:
