@@ -1,6 +1,6 @@
 """A study's base with a change gives the scenario that the file gives if it is edited by hand.
 
-The one documented difference is `last`, which stays with the last hospital of the base.
+The documented differences keep the base's hospitals, as `last` does; they have their own tests.
 """
 
 import json
@@ -55,7 +55,7 @@ held-out:
 
 DERIVING = yaml.safe_load("""
 named:
-  hospitals: [[e, d, c, b, a], [a, b, c, d, e, f]]
+  hospitals: [[e, b, c, d, a], [a, b, c, d, e, f]]
   faults.0.factor: [3]
 tags:
   hospitals: [7]
@@ -67,7 +67,7 @@ tags:
 trust:
   protocol.quorum_sets.e: [{threshold: 1, validators: [a]}]
 sites:
-  hospitals: [3]
+  hospitals: [3, [a, b, c]]
   data.source: [fewer.csv, renamed.csv]
   data.test: [{site: 0}]
   data.global: [{site: 0}]
@@ -207,6 +207,78 @@ def test_the_last_site_stays_unless_the_study_regroups_the_sites(change, hospita
     base = edit(BASES["sites"], "data.source", "fewer.csv")
     write("base.yaml", base | {"faults": [{"kind": "silence", "hospital": "last"}]})
     assert plan_cell({"sweep": {"axis": {"label": change}}}).faults[0].hospital == hospital
+
+
+def plan_on_each_route(key, value):
+    sweep = {"sweep": {"axis": {"label": {key: value}}}}
+    return [
+        plan_cell(sweep),
+        plan_cell(sweep, stored=True),
+        plan_cell({"scenario": {key: value}}),
+        plan_cell({}, f"{key}={json.dumps(value)}"),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("hospitals", "faulty"),
+    [(list("dcba"), "b"), (list("bcd"), "b"), (list("wxyz"), "x"), (5, "hospital-2")],
+)
+def test_a_number_stays_with_a_hospital_that_the_study_moves(hospitals, faulty):
+    write("base.yaml", {"hospitals": list("abcd"), "faults": [{"kind": "silence", "hospital": 2}]})
+    cells = plan_on_each_route("hospitals", hospitals)
+    assert {cell.faults[0].hospital for cell in cells} == {faulty}
+
+
+@pytest.mark.slow
+def test_a_list_of_the_sites_of_a_base_is_still_partitioned_by_site():
+    write("base.yaml", BASES["sites"])
+    cells = plan_on_each_route("hospitals", [f"site-{site}" for site in "43210"])
+    assert {cell.data.partition for cell in cells} == {"by-site"}
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [
+        ("protocol", {"name": "pbft", "quorum_sets": {}}),
+        ("quorum_sets", {}),
+        ("quorum_sets.default", {"threshold": 2, "validators": list("abc")}),
+        ("quorum_sets", {key: {"threshold": 4, "validators": list("abcd")} for key in "dcba"}),
+    ],
+)
+def test_the_owners_of_the_quorum_sets_stay_unless_a_study_names_others(key, value):
+    write("base.yaml", BASES["trust"])
+    sweep = {"sweep": {"axis": {"label": {key: value}}}}
+    for cell in plan_cell(sweep), plan_cell(sweep, stored=True):
+        assert list(cell.hospitals) == list("abcd")
+
+
+@pytest.mark.parametrize("owners", ["abc", "abcde", "xyz"])
+def test_other_owners_of_quorum_sets_are_the_hospitals_of_their_cell(owners):
+    write("base.yaml", BASES["trust"])
+    sets = {key: {"threshold": 3, "validators": list(owners)} for key in owners}
+    cell = plan_cell({"sweep": {"axis": {"label": {"quorum_sets": sets}}}})
+    assert list(cell.hospitals) == list(owners)
+
+
+TAGGED = {"hospitals": 4, "tags": {"zone": {"far": [1, 2]}}}
+NESTED = {"threshold": 2, "validators": [1, 2], "inner_sets": [{"threshold": 1, "validators": [3]}]}
+FLAT = {"threshold": 3, "validators": [1, 2, 3, 4]}
+
+
+def test_a_hospital_gets_its_own_copy_of_the_quorum_set_of_its_tag_to_edit():
+    sets = {"zone=far": NESTED, "default": FLAT}
+    write("base.yaml", TAGGED | {"quorum_sets": sets})
+    own = {"hospital-2": NESTED | {"threshold": 3}}
+    by_hand = load(write("hand.yaml", TAGGED | {"quorum_sets": sets | own}))
+    for cell in plan_on_each_route("quorum_sets.hospital-2.threshold", 3):
+        assert cell.protocol.quorum_sets == by_hand.protocol.quorum_sets
+
+
+def test_a_study_may_give_quorum_sets_to_both_a_tag_and_its_member():
+    keys = {"quorum_sets": {"zone=far": NESTED, "hospital-2": FLAT, "default": FLAT}}
+    write("base.yaml", TAGGED)
+    by_hand = load(write("hand.yaml", TAGGED | keys))
+    assert plan_cell({"scenario": keys}).protocol.quorum_sets == by_hand.protocol.quorum_sets
 
 
 @pytest.mark.parametrize("written", ["3", "last", "hospital-3"])

@@ -20,7 +20,7 @@ from ..overrides.kind_changes import (
 )
 from ..parsing.document import Assignment, Document, refuse_all
 from ..parsing.grammar import JsonSchema, default_at
-from ..parsing.selectors import find_hospital_key
+from ..parsing.selectors import find_hospital_key, find_tag_key
 from ..parsing.spelling import spell_choice, spell_out
 from ..parsing.yaml_loader import DEPTH_MAX, Tree, advise_on_null, dotted, read_yaml
 from ..schema.data_section import find_source_keys
@@ -149,7 +149,9 @@ class Setter:
         while True:
             step, rest = self._split_first_step(container, path, rest)
             if isinstance(container, dict):
-                step = self._match_hospital(path, step)
+                step = find_hospital_key(*self._in_scenario(path), step)
+                if rest:
+                    self._copy_tag_entry(container, path, step)
                 rest = fit_steps(dotted((*path, step)), container.get(step), rest)
             if not rest:
                 break
@@ -202,11 +204,17 @@ class Setter:
         self._document.overrides[path] = self._place
         self._document.overrides.update(places)
 
-    def _match_hospital(self, path: YamlPath, key: str) -> str:
-        """Let a key edit the entry of the same hospital, even if that is spelled differently."""
+    def _in_scenario(self, path: YamlPath) -> tuple[Tree, YamlPath]:
+        """Return the scenario that a path leads into, and the path within it."""
         if path[:1] == ("scenario",):  # in a study
-            return find_hospital_key(self._document.tree["scenario"], path[1:], key)
-        return find_hospital_key(self._document.tree, path, key)
+            return self._document.tree["scenario"], path[1:]
+        return self._document.tree, path
+
+    def _copy_tag_entry(self, entries: dict[str, Tree], path: YamlPath, hospital: str) -> None:
+        """Give a hospital its own copy of the entry that the file has for its tag, to edit it."""
+        tag = find_tag_key(*self._in_scenario(path), hospital)
+        if tag is not None and (*path, tag) not in self._document.overrides:
+            entries[hospital] = deepcopy(entries[tag])
 
     def _expand(self, section: dict[str, Tree], path: YamlPath, change: dict[str, Tree]) -> None:
         """Write out a short form of which a part is about to change."""

@@ -112,12 +112,24 @@ def resolve_selectors(document: Document) -> None:
     _resolve_tags(document)
 
 
-def resolve_last(document: Document, hospitals: Sequence[str]) -> None:
-    """Replace only `last` and `last-N` with names, so that they survive a change of hospitals."""
+def is_from_end(position: str) -> bool:
+    """Whether a selector is `last` or `last-N`."""
+    return _FROM_END.fullmatch(position) is not None
+
+
+def resolve_positions(
+    document: Document, hospitals: Sequence[str], stays: Callable[[str, str], bool]
+) -> None:
+    """Replace some selectors with names, so that they survive a change of hospitals.
+
+    Args:
+        stays: Whether to replace a selector, given its text and the name of its hospital.
+    """
 
     def name(selector: Any) -> Any:
-        is_from_end = _FROM_END.fullmatch(str(selector).partition("/")[0])
-        return select_hospital(selector, hospitals) if is_from_end else selector
+        position = str(selector).partition("/")[0]
+        is_kept = stays(position, select_hospital(position, hospitals))
+        return select_hospital(selector, hospitals) if is_kept else selector
 
     _rename_selectors(document, name)
 
@@ -127,17 +139,35 @@ def find_hospital_key(scenario: Tree, path: YamlPath, key: str) -> str:
 
     If the mapping has no such entry, or is not keyed by hospitals, this is `key` itself.
     """
-    pattern = ".".join("*" if isinstance(step, int) else step for step in path)
-    if pattern not in _KEYED or key in (entries := at(scenario, path)):
+    if not _is_keyed(path) or key in (entries := at(scenario, path)):
         return key
+    return next((written for written in entries if _are_same(scenario, written, key)), key)
+
+
+def find_tag_key(scenario: Tree, path: YamlPath, key: str) -> str | None:
+    """Return the tag whose entry in the mapping at a path applies to the hospital `key`, if any."""
+    if not _is_keyed(path) or key in (entries := at(scenario, path)):
+        return None
+    for tag, members in _group_by_tag(find(scenario, ("tags",))).items():
+        if tag in entries and any(_are_same(scenario, member, key) for member in members):
+            return tag
+    return None
+
+
+def _is_keyed(path: YamlPath) -> bool:
+    return ".".join("*" if isinstance(step, int) else step for step in path) in _KEYED
+
+
+def _are_same(scenario: Tree, selector: str, other: str) -> bool:
+    """Whether two selectors mean the same hospital of a scenario that is not yet checked."""
     hospitals = read_hospitals(find(scenario, ("hospitals",)))
 
-    def name(selector: str) -> Any:
+    def name(text: str) -> Any:
         if hospitals:
-            return select_hospital(selector, hospitals)
-        return selector if _SIGN in selector else hospital_name(selector) or selector  # by site
+            return select_hospital(text, hospitals)
+        return text if _SIGN in text else hospital_name(text) or text  # by site
 
-    return next((written for written in entries if name(written) == name(key)), key)
+    return bool(name(selector) == name(other))
 
 
 def select_hospital(selector: Any, hospitals: Sequence[str]) -> Any:
@@ -268,7 +298,7 @@ def _repeat_entries(
 def _group_by_tag(tags: Any) -> Mapping[str, list[str]]:
     """The hospitals of each ``tag=value``; malformed tags are reported later."""
     return {
-        f"{tag}{_SIGN}{value}": [name for name in names if isinstance(name, str)]
+        f"{tag}{_SIGN}{value}": [str(name) for name in names if isinstance(name, int | str)]
         for tag, values in (tags.items() if isinstance(tags, dict) else ())
         for value, names in (values.items() if isinstance(values, dict) else ())
         if isinstance(names, list)

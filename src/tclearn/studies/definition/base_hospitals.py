@@ -1,0 +1,81 @@
+"""Keeps what a base says about its hospitals, where a study's changes would silently lose it.
+
+These are the only values that are derived from a base before the study changes it. They are decided
+for the whole study, because a stored study has one scenario for all its cells.
+"""
+
+from collections.abc import Sequence
+from typing import Any, Final, TypeAlias
+
+from tclearn.config.parsing.document import Document, find
+from tclearn.config.parsing.selectors import (
+    imply_hospitals,
+    is_from_end,
+    read_hospitals,
+    resolve_positions,
+    select_hospital,
+)
+from tclearn.config.scenario import BY_SITE
+from tclearn.config.schema.short_forms import expand_path
+
+Settings: TypeAlias = Sequence[tuple[str, Any]]
+"""The dotted keys that a study sets anywhere, each with one of its values."""
+
+_REGROUPING_KEYS: Final = ("global", "merge", "wards")
+"""The keys under `data` that make other hospitals of the same sites. The last hospital of a
+`by-site` base may then no longer exist, so `last` is left to each cell."""
+
+
+def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings) -> None:
+    """Write into a valid base with these hospitals what must outlast a study's settings."""
+    is_by_site = base.tree.get("hospitals") == BY_SITE
+    if is_by_site and any(_list_values(settings, "data", key) for key in _REGROUPING_KEYS):
+        return
+    lists = [
+        [select_hospital(name, hospitals) for name in read_hospitals(value)]
+        for value in _list_values(settings, "hospitals")
+        if value != BY_SITE
+    ]
+
+    # `last` stays with its hospital. So does a number, if the study moves that hospital.
+    moved = {name for names in lists for name in names if _is_moved(name, names, hospitals)}
+    resolve_positions(
+        base, hospitals, lambda position, name: is_from_end(position) or name in moved
+    )
+
+    # A list of the base's sites is still partitioned by site, unlike other hospitals.
+    data = base.tree.get("data")
+    if is_by_site and lists and isinstance(data, dict) and set().union(*lists) <= set(hospitals):
+        data.setdefault("partition", BY_SITE)
+
+    # The owners of the quorum sets stay the hospitals of a cell that has a default set, or none.
+    if not _has_other_owners(settings, hospitals):
+        imply_hospitals(base)
+
+
+def _is_moved(name: str, names: Sequence[str], hospitals: Sequence[str]) -> bool:
+    return name in hospitals and names.index(name) != hospitals.index(name)
+
+
+def _has_other_owners(settings: Settings, hospitals: Sequence[str]) -> bool:
+    """Whether a study gives a quorum set to a new hospital, or replaces the sets by fewer."""
+    for key, value in settings:
+        is_edit = expand_path(key, value).removeprefix("scenario.").count(".") > 1
+        for sets in _list_values([(key, value)], "protocol", "quorum_sets"):
+            imply_hospitals(implying := Document("", {"protocol": {"quorum_sets": sets}}))
+            owners = set(read_hospitals(implying.tree.get("hospitals", [])))
+            if owners - set(hospitals) or (owners and not is_edit and owners != set(hospitals)):
+                return True
+    return False
+
+
+def _list_values(settings: Settings, *path: str) -> list[Any]:
+    """The values that settings give to the key at a path, or to a part of it."""
+    values = []
+    for key, value in settings:
+        tree = value
+        for step in reversed(expand_path(key, value).removeprefix("scenario.").split(".")):
+            tree = {step: tree}
+        if (found := find(tree, path)) is not None:
+            values.append(found)
+    return values
