@@ -6,10 +6,11 @@ import re
 import numpy as np
 import pytest
 
+from tclearn.studies.estimation.brackets import ProbeCounts, threshold_result
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.presentation.headline import state_answer
 from tclearn.studies.results_schema import StudyFacts
-from tests.support.studies import planned
+from tests.support.studies import SMALL, planned
 
 DIFFERENCE = {"kind": "difference", "against": {"method": "m0"}}
 
@@ -96,5 +97,18 @@ def test_an_undecided_margin_names_the_number_that_decides_it():
 
     undecided = find_threshold(6)
     needed = int(re.search(r"about (\d+)", undecided.note)[1])
+    assert find_threshold(needed).decided
+    assert not find_threshold(needed // 2).decided
+
+
+@pytest.mark.parametrize("rate", [1, 0.8, 0.6])
+def test_an_undecided_rate_names_the_number_that_decides_it(rate):
+    family = planned(SMALL, "sweep.hospitals=[5]").families[1]
+
+    def find_threshold(count):
+        probes = {1: ProbeCounts(round(rate * count), count), 2: ProbeCounts(0, 30)}
+        return threshold_result(family, probes)
+
+    needed = int(re.search(r"about (\d+)", find_threshold(5).note)[1])
     assert find_threshold(needed).decided
     assert not find_threshold(needed // 2).decided

@@ -21,7 +21,7 @@ from ..results_schema import ProbeResult, ThresholdResult
 from ..statistics import Decision, ThresholdBracket
 from .estimates import Rows, estimate_rate_interval, summarise_difference
 from .means import estimate_difference
-from .projection import PROJECTED_MAX, can_project, project_replications, repeat_rows
+from .projection import can_project, name_replications, project_replications, repeat_rows
 from .sides import Side
 
 COLLAPSE: Final = 0.3
@@ -83,8 +83,7 @@ def _advise_replications(question: Question, rows: Rows, control: Rows) -> str:
         return _judge_probe(question, *repeated) != "undecided"
 
     needed = project_replications(count, decides)
-    amount = f"more than {PROJECTED_MAX:,}" if needed is None else f"about {needed:,}"
-    return f"at the measured drop, that takes {amount} replications"
+    return f"at the measured drop, that takes {name_replications(needed)}"
 
 
 def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> ThresholdResult:

@@ -2,7 +2,7 @@
 
 from tclearn.formatting.humanize import join_names
 
-from ..estimation.projection import PROJECTED_MAX
+from ..estimation.projection import name_replications
 from ..results_schema import StudyFacts, UndecidedComparison
 from ..wording.captions import name_point
 
@@ -20,9 +20,8 @@ def describe_undecided(results: StudyFacts) -> str:
 
 
 def _name_need(results: StudyFacts, comparison: UndecidedComparison) -> str:
-    count = comparison["replications"]
-    need = f"more than {PROJECTED_MAX:,}" if count is None else f"about {count:,}"
+    need = name_replications(comparison["replications"])
     (axes,) = (cell.axes for cell in results.cells if cell.id == comparison["cell"])
     names = (results.condition_axes or ()) if comparison["against"] is None else axes
     place = name_point({name: axes[name] for name in names}, results.unit, results.axis_names)
-    return f"{need} replications ({place})" if place else f"{need} replications"
+    return f"{need} ({place})" if place else need
