@@ -204,6 +204,7 @@ def test_what_the_yaml_library_cannot_read_is_an_error_with_its_line(text, line)
     ("key", "value"),
     [
         ("network.uplinks.zone=far", "9 Mbit/s"),
+        ("network.downlinks.zone=far", "9 Mbit/s"),
         ("scenario.network.regions.places.country=new zealand", "sydney"),
         ("protocol.quorum_sets.zone=far.threshold", "2"),
         ("protocol.quorum_sets.zone=far.validators", "zone=near"),
