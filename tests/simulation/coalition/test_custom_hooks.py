@@ -135,7 +135,7 @@ def test_hospitals_collude_only_if_their_arguments_are_equal(scenario, capsys):
         assert set(capsys.readouterr().out.split()) == {group_size}
 
 
-@pytest.mark.parametrize("parameters", ["chance", "z=1.5, chance=None", "public, *, chance"])
+@pytest.mark.parametrize("parameters", ["chance", "z=1.5, *, chance", "public, *, chance"])
 def test_colluders_get_new_random_numbers_for_each_round_and_seed(scenario, capsys, parameters):
     code = f"""
 import torch
@@ -154,9 +154,10 @@ def collude(own, honest, {parameters}):
     assert len({*first, *draw(2)}) == 2 * BASE["rounds"]
 
 
-def test_a_setting_named_chance_stays_the_users_own(scenario, capsys):
-    code = "def collude(own, honest, chance=0.5):\n    print(chance)\n    return own"
-    for arguments, seen in (({}, "0.5"), ({"chance": 0.25}, "0.25")):
+@pytest.mark.parametrize("default", ["0.5", "None"])
+def test_a_setting_named_chance_stays_the_users_own(scenario, capsys, default):
+    code = f"def collude(own, honest, chance={default}):\n    print(chance)\n    return own"
+    for arguments, seen in (({}, default), ({"chance": 0.25}, "0.25")):
         learned(scenario(code, faults=[poison(2, arguments=arguments)]))
         assert set(capsys.readouterr().out.split()) == {seen}
 

@@ -143,7 +143,12 @@ class _CollusionPlugin(_AttackPlugin):
 
     @property
     def _takes_chance(self) -> bool:
-        return asks_for(self._signature, "chance")
+        """Whether the function asks for a generator; a `chance` with a default is a setting."""
+        signature = self._signature
+        return (
+            "chance" in list_keywords(signature, ())
+            and signature.parameters["chance"].default is inspect.Parameter.empty
+        )
 
 
 _ATTACKS: Final[Mapping[str, type[_DataPlugin | _UpdatePlugin | _CollusionPlugin]]] = (
@@ -155,6 +160,10 @@ _ATTACKS: Final[Mapping[str, type[_DataPlugin | _UpdatePlugin | _CollusionPlugin
 
 _PARAMETERS: Final = {"features": "poison_data", "update": "poison_update", "own": "collude"}
 """The hook that a function with any other name stands for, by its first parameter."""
+
+_WHERE_ARGUMENTS_GO: Final = (
+    "declare it after the standard parameters, as in poison_update(update, chance, factor=1)"
+)
 
 
 def load_attacks(
@@ -178,7 +187,7 @@ def load_attacks(
         attacks.append(_as_attack(replace(plugin, arguments=given)))
     for key in arguments:
         if key not in known:
-            hint = suggest_known(key, sorted(known)) if known else "it takes none"
+            hint = suggest_known(key, sorted(known)) if known else _WHERE_ARGUMENTS_GO
             problem = f"the attack takes no argument '{sanitise_input(key)}'; {hint}"
             raise DataMismatchError((*path, "arguments", key), problem)
     return attacks
@@ -267,17 +276,6 @@ def list_keywords(
     if any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters):
         names.update(offered)
     return frozenset(names.difference(positional[:positional_count]))
-
-
-def asks_for(signature: inspect.Signature, name: str) -> bool:
-    """Whether a function of two leading parameters asks for an optional object by its name.
-
-    A parameter with a default other than None is the user's own setting, such as `chance=0.5`.
-    """
-    if name not in list_keywords(signature, ()):
-        return False
-    parameter = signature.parameters[name]
-    return parameter.default is None or parameter.default is parameter.empty
 
 
 def call_without_rng(function: Plugin, seed: int, *arguments: Any) -> Any:

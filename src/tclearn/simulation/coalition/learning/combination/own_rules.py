@@ -26,7 +26,7 @@ from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.models.model import ModelSpec, parameter_count, shapes
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 
-from ..plugins import asks_for, call_without_rng, list_keywords, to_tensor
+from ..plugins import call_without_rng, list_keywords, to_tensor
 
 KEY_BYTES_MAX: Final = 100
 """The longest key of `round.state`, so that a model file's header has room for all tensors."""
@@ -68,8 +68,13 @@ def load_rule(name: str, argument_names: Collection[str] = (), *, last: bool) ->
     """
     function = load_plugin(name, "combine" if last else "mix", fresh=True)
     signature = _read_signature(function)
-    parameters = list_keywords(signature, argument_names) - {"round"}
-    takes_round = asks_for(signature, "round")
+    parameters = list_keywords(signature, argument_names)
+    round_parameter = signature.parameters.get("round") if "round" in parameters else None
+    # A rule may have a setting of this name instead, such as `round=3`.
+    takes_round = round_parameter is not None and (
+        round_parameter.default is None or round_parameter.default is round_parameter.empty
+    )
+    parameters -= {"round"}
     keywords = [*parameters.intersection(argument_names), *(["round"] if takes_round else [])]
     try:
         signature.bind("updates", "faulty", **dict.fromkeys(keywords))
