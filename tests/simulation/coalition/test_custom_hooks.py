@@ -185,6 +185,12 @@ def test_the_fedavgm_of_the_guide_without_momentum_is_fedavg(scenario, tmp_path)
     assert not describe_equal_weights(weighted, cohort)
 
 
+def test_no_warning_of_equal_weights_depends_on_how_a_rule_is_written(scenario):
+    code = "def combine(updates, faulty, round): return getattr(round, 'row_counts') @ updates"
+    weighted = scenario(code, data=SKEWED, combination={"rules": ["mine.py"]})
+    assert not describe_equal_weights(weighted, bootstrap(weighted).cohort)
+
+
 KEEPS_COUNTS = """
 def combine(updates, faulty, round):
     round.state["counts"] = round.row_counts
@@ -196,7 +202,8 @@ def combine(updates, faulty, round):
 def test_a_rule_gets_the_row_counts_of_the_ledger(scenario, tmp_path, arrivals):
     data = {"source": "low-dose", "partition": "quantity", "alpha": 5, **arrivals}
     keys = {"data": data, "validation": "none", "combination": {"rules": ["mine.py"]}}
-    run(scenario(KEEPS_COUNTS, **keys), tmp_path / "run")
+    result = run(scenario(KEEPS_COUNTS, **keys), tmp_path / "run")
+    assert result.summary["weights"] == "equal"  # as for every `combination`
     bodies = [each.block.core.body for each in read_blocks(tmp_path / "run/ledger/hospital-1")]
     *_, last = (body for body in bodies if isinstance(body, ModelCandidate))
     stated = [entry.sample_count for entry in last.updates]

@@ -168,8 +168,8 @@ class Summary:
     proofs: Annotated[NormProofs | None, DependsOn.BLOCKS] = None
     """The norm proofs, if the scenario has them."""
     weights: Annotated[str | None, DependsOn.INPUTS] = None
-    """The weight of an update in a `fedavg` round: its ``rows``, ``equal``, or ``rule`` if a
-    custom rule reads the row counts."""
+    """The weight of an update in a `fedavg` round: its ``rows``, or ``equal``. A custom rule
+    receives the updates with equal weights, and may weight them itself."""
     guide: Annotated[GuideResult | None, DependsOn.BLOCKS] = None
     """The guided steps, if the scenario has a guide."""
     selection: Annotated[SelectionResult | None, DependsOn.BLOCKS] = None

@@ -8,6 +8,7 @@ from statistics import fmean, harmonic_mean
 from typing import Final
 
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.fl.data import Cohort
 from tclearn.fl.data.partition import SAMPLES_MIN
 from tclearn.fl.privacy.dp import number_patients
@@ -17,7 +18,6 @@ from tclearn.ledger.format.data_blocks import disclosed_row_count
 from ...coalition.learning.training.update_log import UpdateOutcome
 from ...coalition.outcome import Outcome
 from ..stored.deciding import Deciding, count_excess_poisoners
-from ..summary_parts.weights import find_weights
 from .rejected_rounds import count_candidates, is_voted_down
 
 _EFFECTIVE_SHARE_MIN: Final = 0.5
@@ -52,8 +52,10 @@ def _describe_poisoners(scenario: Scenario, outcome: Outcome) -> str:
 
 def describe_equal_weights(scenario: Scenario, cohort: Cohort) -> str:
     """Say if a defence gives equal weights to hospitals of very different sizes; else empty."""
-    if find_weights(scenario) != "equal":
+    if scenario.training.scheme != "fedavg" or scenario.equalising_section is None:
         return ""
+    if scenario.combination is not None and any(map(is_plugin, scenario.combination.rules)):
+        return ""  # a custom rule may weight the updates by `round.row_counts`
     # An equally weighted mean is as noisy as if every hospital had the harmonic mean of the sizes.
     sizes = [len(share.train) for share in cohort.shares]
     if harmonic_mean(sizes) >= _EFFECTIVE_SHARE_MIN * fmean(sizes):
