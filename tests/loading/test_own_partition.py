@@ -8,10 +8,13 @@ import pandas as pd
 import pytest
 
 from tclearn.config.errors import ScenarioError
+from tclearn.config.overrides.frame_section import repartition
 from tclearn.config.overrides.python_overrides import to_cli_settings
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.loading.data import check_data, split_cohort
 from tclearn.loading.scenario import parse, scenario_digest
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.learning.setup.own_code_trial import try_own_code
 from tests.support.own_code import allowed, written
 from tests.support.places import ROOT
 from tests.support.program import called
@@ -84,7 +87,6 @@ def partition(labels, count, rng, other=0, alpha=None):
         ("", "labels", {}, "0 for hospital 2"),
         ("", "1 / 0", {}, "ZeroDivisionError"),
         ("", "__import__('numpy').random.rand(3)", {}, "rand"),
-        ("", "labels", {"alpha": 1}, "remove data.alpha"),
         (", alpha", "labels", {}, "set data.alpha"),
     ],
 )
@@ -93,6 +95,27 @@ def test_a_faulty_function_is_reported_with_its_line(scenario, parameters, resul
     with pytest.raises(PluginError, match=found) as caught:
         split(scenario(code, **data))
     assert caught.value.place == "mine.py:1"
+
+
+def test_a_change_to_a_custom_partition_keeps_alpha():
+    reference = f"{ROOT / 'examples' / 'partitions.py'}:equal_dirichlet"
+    text = "{scenario: own, data: {partition: dirichlet, alpha: 0.3}}"
+    changed = parse(text, "own.yaml", overrides=[f"data.partition={reference}"])
+    assert changed.data.alpha == 0.3
+
+    section_for_frame = {"partition": "dirichlet", "alpha": 0.3}
+    repartition(section_for_frame, reference)
+    assert section_for_frame["alpha"] == 0.3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("parameters", "is_unused"), [("", True), (", alpha", False)])
+def test_a_run_warns_of_an_alpha_that_the_function_does_not_take(scenario, parameters, is_unused):
+    own = scenario(AT_RANDOM.replace("rng)", f"rng{parameters})", 1), alpha=1)
+    with allowed():
+        coalition = bootstrap(own)
+        warning = try_own_code(own, coalition.plan, coalition.cohort)
+    assert ("data.alpha" in (warning or "")) == is_unused
 
 
 def test_no_code_runs_without_permission(scenario):

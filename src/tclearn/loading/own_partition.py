@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 from functools import partial
-from inspect import isfunction, signature
+from inspect import Parameter, signature
 from typing import Any
 
 import numpy as np
@@ -15,9 +15,17 @@ from tclearn.fl.data.partition import SAMPLES_MIN, Custom
 def make_custom_partition(reference: str, alpha: float | None) -> Custom:
     """Return the partition of `mine.py` or `mine.py:name`; no code runs until it is used.
 
-    The function gets `alpha` by keyword, unless that is None.
+    The function gets `alpha` by keyword if it has such a parameter, unless that is None.
     """
     return Custom(partial(_assign, reference, alpha))
+
+
+def remark_on_unused_alpha(reference: str) -> str | None:
+    """Return a warning if a custom partition ignores `data.alpha`. This runs the user's file."""
+    function = load_plugin(reference, "partition", fresh=True)
+    if _find_alpha(function) is not None:
+        return None
+    return f"'data.alpha' has no effect, because {function.name} has no parameter 'alpha'"
 
 
 def _assign(
@@ -25,27 +33,24 @@ def _assign(
 ) -> Labels:
     # A new copy of the module has kept nothing from earlier calls, which an audit could not repeat.
     function = load_plugin(reference, "partition", fresh=True)
-    keywords = {} if alpha is None else {"alpha": alpha}
-    _check_alpha(function, keywords)
+    parameter = _find_alpha(function)
+    if alpha is None and parameter is not None and parameter.default is parameter.empty:
+        function.fail(f"{function.name} has a parameter 'alpha'; set data.alpha")
+    keywords = {} if alpha is None or parameter is None else {"alpha": alpha}
     bound = replace(function, made=partial(function.made, **keywords))
     with seeded_for_code(int(rng.integers(2**63))):
         result = bound(labels, count, rng)
     return _read_hospitals(function, result, len(labels), count)
 
 
-def _check_alpha(function: Plugin, keywords: dict[str, float]) -> None:
-    """Refuse a function that needs `data.alpha` and does not get it, or the reverse."""
-    if not isfunction(function.made):
-        if not callable(function.made):
-            function.fail(f"{function.name} is not a function")
-        return
-    parameters = signature(function.made).parameters
-    takes_any = any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters.values())
-    alpha = parameters.get("alpha")
-    if keywords and alpha is None and not takes_any:
-        function.fail(f"{function.name} has no parameter 'alpha'; add one, or remove data.alpha")
-    if not keywords and alpha is not None and alpha.default is alpha.empty:
-        function.fail(f"{function.name} has a parameter 'alpha'; set data.alpha")
+def _find_alpha(function: Plugin) -> Parameter | None:
+    """The parameter `alpha` of a user's function, if it has one."""
+    if not callable(function.made):
+        function.fail(f"{function.name} is not a function")
+    try:
+        return signature(function.made).parameters.get("alpha")
+    except ValueError:  # compiled functions have no signature
+        return None
 
 
 def _read_hospitals(function: Plugin, result: Any, patient_count: int, count: int) -> Labels:

@@ -10,6 +10,7 @@ from ..errors import sanitise_input
 from ..names.hints import suggestion
 from ..parsing.document import find
 from ..schema.data_section import DATA_SETS, DataSection
+from ..user_code.plugin_refs import is_plugin
 
 FILE_KEYS: Final = ("source", "sha256", "signer", "encoding", "sheet", "decimal", "redraw")
 """The keys that only describe the replaced source, so that dropping them loses nothing."""
@@ -85,10 +86,10 @@ def _assign_roles(section: dict[str, Any], roles: Mapping[str, str]) -> None:
         section.pop("wards", None)
 
 
-def repartition(section: dict[str, Any], partition: object) -> None:
+def repartition(section: dict[str, Any], partition: str) -> None:
     """Set the partition, and remove the keys that only another partition allows."""
     section["partition"] = partition
-    if partition not in ("dirichlet", "quantity"):
+    if partition not in ("dirichlet", "quantity") and not is_plugin(partition):
         section.pop("alpha", None)
     if partition != "by-site":
         section.pop("wards", None)

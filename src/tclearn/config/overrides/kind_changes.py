@@ -16,13 +16,13 @@ _TARGET_KEYS: Final = frozenset({"trigger", "called"})
 attack, because its code may do something else."""
 
 _DEPENDENT_KEYS: Final[Mapping[YamlPath, Mapping[str, tuple[str, ...]]]] = {
-    ("data", "partition"): {"alpha": ("dirichlet", "quantity"), "wards": ("by-site",)},
+    ("data", "partition"): {"alpha": ("dirichlet", "quantity", "own"), "wards": ("by-site",)},
     ("protocol", "name"): {"authority": ("authority",)},
     ("protocol", "rule"): {"quorum": ("quorum",), "quorum_sets": ("quorum-sets",)},
     ("protection", "aggregation"): {"openers": ("he-threshold",), "holder": ("he-single-key",)},
 }
 """For each choice other than a kind, the keys that depend on it, with the values that allow
-each."""
+each. `own` stands for any Python file."""
 
 
 def find_unfit_keys(
@@ -33,7 +33,7 @@ def find_unfit_keys(
     return [
         key
         for key, allowing in _DEPENDENT_KEYS.get(choice[-2:], {}).items()
-        if section[str(chosen)] not in allowing
+        if not _allows({"enum": allowing}, section[str(chosen)])
         and section.get(key) not in (None, default_at((*path, key), grammar))
     ]
 

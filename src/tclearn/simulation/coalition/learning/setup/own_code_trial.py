@@ -36,6 +36,7 @@ from tclearn.fl.models.plain_trial import change_weights, find_fault
 from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.loop_memory import NO_HOSPITAL, LoopMemory, LoopState
 from tclearn.ledger.format.data_blocks import disclosed_row_count
+from tclearn.loading.own_partition import remark_on_unused_alpha
 
 from ..architecture import take_trial_rows
 from ..combination.own_rules import check_round_is_third, load_rule
@@ -69,6 +70,8 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
     model = plan.model
     warnings: list[str | None] = []
     with torch.random.fork_rng(devices=[]):
+        if is_plugin(scenario.data.partition) and scenario.data.alpha is not None:
+            warnings.append(remark_on_unused_alpha(scenario.data.partition))
         section = scenario.model
         if isinstance(section, ModuleModel) and model.net is not None:
             fault = find_fault(model.net, take_trial_rows(cohort))
