@@ -13,8 +13,10 @@ from tclearn.config.overrides.python_overrides import to_cli_settings
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.loading.data import check_data, split_cohort
 from tclearn.loading.scenario import parse, scenario_digest
+from tclearn.reports.chain.blocks import read_blocks
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.setup.own_code_trial import try_own_code
+from tests.support.interruption import run_with_copy
 from tests.support.own_code import allowed, written
 from tests.support.places import ROOT
 from tests.support.program import called
@@ -148,6 +150,25 @@ def test_a_run_is_audited_from_its_copy_and_only_with_permission(tmp_path):
 def test_python_may_give_the_function_as_source_text(tmp_path):
     (setting,) = to_cli_settings({"data.partition": f"{AT_RANDOM}\n"}, tmp_path / "own")
     assert setting == f"data.partition={json.dumps(str(tmp_path / 'own.py'))}"
+
+
+@pytest.mark.slow
+def test_a_stopped_run_resumes_from_its_copy_of_the_function(tmp_path):
+    file = tmp_path / "mine.py"
+    file.write_text(AT_RANDOM, "utf-8")
+    text = "{scenario: own, rounds: 3, signature: Ed25519, model: logistic, training: {steps: 2}}"
+    scenario = parse(text, "own.yaml", None, [f"data.partition={file}", "ledger.barrier_every=2"])
+    with allowed():
+        whole = run_with_copy(scenario, tmp_path / "whole", tmp_path / "stopped", height=3)
+    file.write_text("raise SystemExit", "utf-8")
+
+    assert called("run", tmp_path / "stopped", "--resume")[0] == 2
+    assert called("run", tmp_path / "stopped", "--resume", "--allow-code")[0] == 0
+    chains = (
+        read_blocks(run / "ledger" / "hospital-1") for run in (whole.path, tmp_path / "stopped")
+    )
+    uninterrupted, resumed = ([stored.block.core for stored in chain] for chain in chains)
+    assert resumed == uninterrupted
 
 
 def count_classes(hospitals):

@@ -58,15 +58,17 @@ def test_updates_are_counted_for_the_hospital_that_sent_them(tmp_path, fidelity)
 
 
 @pytest.mark.parametrize(
-    "setting",
+    "settings",
     [
         "data={partition: quantity, alpha: 1}",
         "data={source: low-dose, arrivals: {rounds_per_year: 1, first: 30 %}}",
         "notices=[{kind: withdraw, hospital: 2, fraction: 40 %, from_round: 2}]",
+        "withdraw=[{patients: 5 %, from_round: 2}]; privacy={epsilon: 3}",
+        "rounds=1; proof={norm_bound: 1}; protection={aggregation: masking}",
     ],
 )
-def test_rows_are_those_of_the_ledger(tmp_path, setting):
-    study, table = study_hospitals(tmp_path, setting)
+def test_rows_are_those_of_the_ledger(tmp_path, settings):
+    study, table = study_hospitals(tmp_path, *settings.split("; "))
     blocks = read_blocks(run_again(tmp_path, study, table) / "ledger" / "hospital-1")
     bodies = (stored.block.core.body for stored in blocks)
     stated = {
