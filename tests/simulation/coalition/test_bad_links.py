@@ -46,6 +46,18 @@ def test_an_applicant_keeps_up_over_thin_links(tmp_path):
     assert set(played.types) == {"accepted", "membership", "end"}
 
 
+@pytest.mark.parametrize(
+    "network",
+    [{"downlink": "100 Mbit/s"}, {"uplink": "100 Mbit/s", "downlink": "100 Mbit/s", "tcp": True}],
+    ids=["downlink", "all"],
+)
+def test_an_applicant_on_fast_links_joins_in_time_to_train(tmp_path, network):
+    network = network | {"latency": {"distribution": "constant", "value": "10 ms"}}
+    played = run(tmp_path, **KEYS | JOINS | {"rounds": 12}, network=network)
+    assert set(played.types) == {"accepted", "membership", "end"}
+    assert LATE in {author for row in played.outcome.rounds for author in row.authors}
+
+
 def test_a_return_costs_no_round_of_the_hospital_whose_uplink_answers(tmp_path):
     played = run(tmp_path, **KEYS | RETURNS | {"rounds": 15}, network={"uplink": "400 kbit/s"})
     assert set(played.verdicts.values()) == {"held"}

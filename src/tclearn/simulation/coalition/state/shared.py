@@ -142,6 +142,8 @@ class SharedContext:
     """The callback that receives each line of the trace."""
     segment: RunSegment
     """The part of the run up to the next barrier."""
+    poll_us: int
+    """The interval at which a non-member asks for new blocks."""
     repeats: bool
     """Whether hospitals retransmit their statements until a slot is decided."""
     repeats_in_last_slot: bool
