@@ -250,6 +250,7 @@ def test_the_messages_of_a_connection_stay_in_order(keys):
     ("keys", "path"),
     [
         ({"tcp": True, "reordering": "1 %"}, "network.reordering"),
+        ({"tcp": True, "retransmit": "never"}, "network.retransmit"),
         ({"downlinks": {"nowhere": "1 Mbit/s"}}, "network.downlinks"),
         ({"downlink": "0 Mbit/s"}, "network.downlink"),
     ],

@@ -464,6 +464,7 @@ NETWORKS = st.fixed_dictionaries(
         else network
     )
 )
+VALID_NETWORKS = NETWORKS.filter(lambda keys: not (keys["tcp"] and keys["retransmit"] == "never"))
 FAULTS = st.lists(
     st.sampled_from(
         [
@@ -494,7 +495,7 @@ def run_of(
 
 
 @settings(deadline=None)
-@given(NETWORKS, FAULTS, SENT, st.integers(0, 2**32))
+@given(VALID_NETWORKS, FAULTS, SENT, st.integers(0, 2**32))
 def test_every_message_is_delivered_once_or_twice_or_is_counted_as_lost(
     network: dict[str, Any], faults: list[dict[str, Any]], sent: list[tuple[int, int]], seed: int
 ) -> None:
@@ -508,7 +509,7 @@ def test_every_message_is_delivered_once_or_twice_or_is_counted_as_lost(
 
 
 @settings(deadline=None)
-@given(NETWORKS, FAULTS, SENT)
+@given(VALID_NETWORKS, FAULTS, SENT)
 def test_fifo_messages_arrive_in_the_order_in_which_they_were_sent(
     network: dict[str, Any], faults: list[dict[str, Any]], sent: list[tuple[int, int]]
 ) -> None:
@@ -519,7 +520,7 @@ def test_fifo_messages_arrive_in_the_order_in_which_they_were_sent(
 
 
 @settings(deadline=None)
-@given(NETWORKS, FAULTS, SENT, st.integers(0, 2**32))
+@given(VALID_NETWORKS, FAULTS, SENT, st.integers(0, 2**32))
 def test_the_same_seed_gives_the_same_arrivals(
     network: dict[str, Any], faults: list[dict[str, Any]], sent: list[tuple[int, int]], seed: int
 ) -> None:
@@ -561,7 +562,7 @@ def test_one_feature_does_not_shift_the_chance_of_another() -> None:
 
 
 @settings(deadline=None)
-@given(NETWORKS, FAULTS, st.lists(st.integers(1, 5), max_size=10))
+@given(VALID_NETWORKS, FAULTS, st.lists(st.integers(1, 5), max_size=10))
 def test_a_broadcast_is_as_many_messages_in_a_row(
     network: dict[str, Any], faults: list[dict[str, Any]], slots: list[int]
 ) -> None:

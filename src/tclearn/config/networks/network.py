@@ -133,7 +133,7 @@ class LinkSection(Section):
     """The delay of one message."""
 
     loss_ppm: FractionPpm | None = Field(default=None, alias="loss")
-    """The fraction of messages that get lost."""
+    """The fraction of messages that get lost; with `tcp`, the fraction of packets."""
 
     bandwidth_bits_per_s: BandwidthBitsPerS | None = Field(default=None, alias="bandwidth")
     """The bandwidth of the link."""

@@ -104,6 +104,8 @@ def _problems_in_delivery(network: NetworkSection) -> Iterator[Problem]:
     """Check the keys for loss, stabilisation time and message order."""
     if network.retransmit_us == 0:
         yield ("network", "retransmit"), "expected more than zero, or never"
+    elif network.tcp and network.retransmit_us is None:
+        yield ("network", "retransmit"), "TCP sends lost packets again; remove this or 'tcp'"
     if network.order == "fifo" and network.reordering_ppm:
         yield ("network", "reordering"), "requires order 'free', found 'fifo'"
     elif network.tcp and network.reordering_ppm:
