@@ -2,10 +2,10 @@
 
     sudo .venv/bin/python -m benchmarks.performance.testbed [--cases main limits] [--rounds N]
 
-It needs Linux, root and iproute2. Each case is simulated with an uplink alone, and again with
-`downlink` and `tcp`, under a cost profile in which computing takes no time. The consensus nodes
-then exchange messages of the same sizes over real connections (`hospitals`), in a network of their
-own (`namespaces`, `delay_line`). A time is the mean of all rounds but the first.
+It needs Linux, root and iproute2. Each case is simulated without limits on rates, with an uplink
+alone, and also with `downlink` and `tcp`, under a cost profile in which computing takes no time.
+The consensus nodes then exchange messages of the same sizes over real connections (`hospitals`), in
+a network of their own (`namespaces`, `delay_line`). A time is the mean of all rounds but the first.
 
 A case can also be given as HOSPITALS,PROTOCOL,UPDATE_KB,DELAY_MS,MBIT_PER_S[,LOSS_PERCENT].
 
@@ -45,6 +45,8 @@ from .machine import find_missing_requirement, read_waited_s, real_time_priority
 BUSY: Final = 0.05
 """The share of its time that a case may wait for a core."""
 _ROUND_S_MAX: Final = 120
+_SETTINGS: Final = ((), ("uplink",), ("uplink", "downlink", "tcp"))
+"""The keys of `network` that each simulation of a case sets."""
 _COLUMNS: Final = (
     "hospitals",
     "protocol",
@@ -53,7 +55,8 @@ _COLUMNS: Final = (
     "link, Mbit/s",
     "loss, %",
     "real s",
-    "ratio with `uplink` alone",
+    "ratio by default",
+    "with `uplink` alone",
     "with `downlink` and `tcp`",
     "waited for a core",
 )
@@ -99,7 +102,7 @@ CASES: Final = {
 }
 
 
-def simulate(case: Case, round_count: int, folder: Path, *, has_tcp: bool) -> RunResult:
+def simulate(case: Case, round_count: int, folder: Path, keys: Sequence[str]) -> RunResult:
     """Run a case in the simulator, without checkpoints and with timeouts that never expire."""
     costs = folder / "costs.yaml"
     costs.write_text(json.dumps({field.name: 0 for field in fields(CostProfile)}), "utf-8")
@@ -109,8 +112,8 @@ def simulate(case: Case, round_count: int, folder: Path, *, has_tcp: bool) -> Ru
     network = {
         "latency": {"distribution": "constant", "value": f"{case.delay_ms} ms"},
         "loss": f"{case.loss_percent} %",
-        "uplink": rate,
     }
+    limits = {"uplink": rate, "downlink": rate, "tcp": True}
     timeouts = ("proposal_timeout", "vote_timeout", "round_timeout", "catch_up")
     scenario = {
         "scenario": "testbed",
@@ -123,9 +126,9 @@ def simulate(case: Case, round_count: int, folder: Path, *, has_tcp: bool) -> Ru
         "protocol": {"name": case.protocol, **dict.fromkeys(timeouts, f"{2 * _ROUND_S_MAX} s")},
         "ledger": {"checkpoint_every": round_count + 1},
         "costs": str(costs),
-        "network": network | ({"downlink": rate, "tcp": True} if has_tcp else {}),
+        "network": network | {key: limits[key] for key in keys},
     }
-    return tclearn.run(scenario, out=folder / f"tcp-{has_tcp}", workers=1)
+    return tclearn.run(scenario, out=folder / "-".join(["run", *keys]), workers=1)
 
 
 def describe_workload(run: RunResult) -> Workload:
@@ -217,10 +220,7 @@ def main() -> None:
     for case in (case for group in options.cases for case in group):
         with TemporaryDirectory() as folder:
             try:
-                runs = [
-                    simulate(case, options.rounds, Path(folder), has_tcp=has_tcp)
-                    for has_tcp in (False, True)
-                ]
+                runs = [simulate(case, options.rounds, Path(folder), keys) for keys in _SETTINGS]
                 simulated_s = [time_simulated_round(run) for run in runs]
                 workload = describe_workload(runs[-1])
                 real_s, waited_share = time_real_round(case, workload)
