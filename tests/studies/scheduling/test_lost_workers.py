@@ -2,6 +2,8 @@
 
 import os
 import signal
+import time
+from concurrent.futures import Future, wait
 from contextlib import ExitStack, closing
 from pathlib import Path
 from queue import SimpleQueue
@@ -15,7 +17,7 @@ from tclearn.config.user_code.permission import code_allowed
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.osutil import heartbeat
 from tclearn.osutil.engines import cluster
-from tclearn.osutil.engines.engine import CallKeepsFailing, await_result
+from tclearn.osutil.engines.engine import CallKeepsFailing, await_result, mark_unsuitable
 from tclearn.osutil.engines.local import RESTARTS_MAX, LocalEngine
 from tclearn.studies.running import run_study
 from tests.support.clusters import DASK_WARNINGS, cluster_here, worker_of
@@ -58,17 +60,39 @@ def test_local_workers_may_be_lost_often_if_no_call_keeps_failing(tmp_path, monk
             assert await_result(engine, submit(), submit) is None
 
 
+def linger(mark):
+    time.sleep(1 if mark.exists() else TIME_LIMIT_S)
+
+
+def test_the_call_that_kills_a_local_worker_is_blamed_and_not_its_neighbour(tmp_path, monkeypatch):
+    monkeypatch.setattr("tclearn.osutil.engines.local.RESTARTS_MAX", 1)
+    mark = tmp_path / "mark"
+    with closing(LocalEngine(2)) as engine:
+
+        def attempt():
+            # The pool watches its second worker only after a further call.
+            calls = [engine.submit(linger, mark), engine.submit(os._exit, 1), engine.submit(int)]
+            wait(calls, TIME_LIMIT_S)
+            return calls[:2]
+
+        assert all(map(engine.survives, attempt()))
+        mark.touch()
+        neighbour, culprit = attempt()
+        assert neighbour.exception() is None
+        with pytest.raises(CallKeepsFailing):
+            engine.survives(culprit)
+
+
 def run_while_losing_workers(out, loss_count):
     """Run a study while Dask gives up each task with its first worker, and workers are lost."""
     import dask
+    from distributed import SchedulerPlugin  # first, or undoing the setting drops all its defaults
 
     with (
         dask.config.set({"distributed.scheduler.allowed-failures": 0}),
         cluster_here(loss_count + 1) as running,
         closing(cluster.start(running.scheduler_address, 1)) as engine,
     ):
-        from distributed import SchedulerPlugin
-
         scheduler = running.scheduler
         lost = []
 
@@ -96,6 +120,25 @@ def test_a_task_that_keeps_losing_its_worker_names_its_cell(tmp_path, monkeypatc
     place, advice = raised.value.__notes__
     assert place.startswith("in cell 0001 (")
     assert advice.endswith("--resume")
+
+
+def test_crashes_count_against_a_task_once_for_each_worker(monkeypatch):
+    """Dask still lets a worker that was set aside take tasks, perhaps the same one many times."""
+    monkeypatch.setattr(cluster, "INCIDENT_S", 1e-6)
+
+    def crash_on(worker):
+        error = CallKeepsFailing("it crashed too often")
+        mark_unsuitable(error, worker)
+        failed = Future()
+        failed.set_exception(error)
+        return failed
+
+    with cluster_here(1) as running, closing(cluster.start(running.scheduler_address, 1)) as engine:
+        for number in range(cluster.RESUBMISSIONS_MAX):
+            assert engine.survives(crash_on(f"worker {number}"))
+            assert engine.survives(crash_on("worker 0"))
+        with pytest.raises(CallKeepsFailing):
+            engine.survives(crash_on("one too many"))
 
 
 @pytest.mark.parametrize("joins_late", [False, True])

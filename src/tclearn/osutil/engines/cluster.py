@@ -11,7 +11,7 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from concurrent.futures import CancelledError, Future
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -294,7 +294,7 @@ class DaskEngine:
         task = pickle.dumps(_CallOnLoad(pickle.dumps(call)))
         key = f"tclearn-{uuid4().hex}"  # Dask learns the durations of tasks by this prefix
         # Dask cannot exclude a worker. A strict list of the others would keep out newcomers, and
-        # strand the call if they all left. An unsuitable worker may thus still get a few calls.
+        # strand the call if they all left. An idle unsuitable worker thus still takes some calls.
         choice = (
             {"workers": self._preferred, "allow_other_workers": True} if self._preferred else {}
         )
@@ -336,7 +336,7 @@ class DaskEngine:
         if isinstance(error, CancelledError | CommClosedError):  # other OSErrors are the call's own
             raise self._lost(error)
         if isinstance(error, KilledWorker):
-            self._count_loss(failed, error.last_worker.address)
+            self._count_loss(failed, error.last_worker.address, time.monotonic() // INCIDENT_S)
             return True
 
         refusals: Mapping[str, BaseException] = {}
@@ -346,16 +346,17 @@ class DaskEngine:
             # A worker without tclearn, or with an old one, does not mark its errors.
             refusals = self._find_other_software()
         if refusals and self._set_aside(refusals):
-            if isinstance(error, CallKeepsFailing):  # the crashes may be due to the call
-                self._count_loss(failed, min(refusals))
+            # The crashes may be due to the call. Further ones on the same worker do not show that.
+            if isinstance(error, CallKeepsFailing):
+                self._count_loss(failed, min(refusals), incident=min(refusals))
             return True
         if isinstance(error, ImportError):
             raise _cannot_run(f"the worker {min(refusals)}" if refusals else "a worker", error)
         return False
 
-    def _count_loss(self, lost: Future[Any], worker: str) -> None:
+    def _count_loss(self, lost: Future[Any], worker: str, incident: Hashable) -> None:
         """Count the loss of a call, and raise `CallKeepsFailing` if it is one too many."""
-        if self._losses.count(lost, incident=time.monotonic() // INCIDENT_S) > RESUBMISSIONS_MAX:
+        if self._losses.count(lost, incident) > RESUBMISSIONS_MAX:
             raise CallKeepsFailing(
                 f"one task has lost its worker again and again, most recently {worker}; check the "
                 "workers' logs for pre-emption, and give their jobs more time or memory"

@@ -8,6 +8,7 @@ from typing import Any, Final
 from weakref import WeakKeyDictionary
 
 from ..heartbeat import current_status
+from ..signals import write_stderr
 from ..workers import WorkerPool
 from .engine import CALLS_PER_WORKER, CallKeepsFailing, WorkersLost
 from .losses import LossCounter
@@ -17,12 +18,17 @@ RESTARTS_MAX: Final = 5
 
 
 class LocalEngine:
-    """A pool of processes, replaced as a whole when one of them is lost."""
+    """A pool of processes, replaced as a whole when one of them is lost.
+
+    All calls in the pool are lost with it, and nothing shows which one was at fault. A call
+    therefore makes its last attempt in a spare process, which takes such calls one at a time.
+    """
 
     def __init__(self, workers: int) -> None:
         self._workers = workers
         self._losses = LossCounter()
         self._pool = WorkerPool(self._workers)
+        self._spare: WorkerPool | None = None
         self._pools: WeakKeyDictionary[Future[Any], WorkerPool] = WeakKeyDictionary()
         current_status().worker_count = workers
 
@@ -42,17 +48,28 @@ class LocalEngine:
         Raises:
             WorkersLost: Workers were lost too often.
         """
+        call = partial(function, *arguments)
         for _ in range(RESTARTS_MAX + 1):
+            pool = self._choose_pool(call)
             try:
-                future = self._pool.submit(function, *arguments)
+                future = pool.submit(function, *arguments)
             except (BrokenProcessPool, ValueError, OSError):
                 # A pool that breaks while it starts a worker closes the pipes that were for it.
-                self._replace(self._pool)
+                self._replace(pool)
                 continue
-            self._pools[future] = self._pool
-            self._losses.watch(future, partial(function, *arguments))
+            self._pools[future] = pool
+            self._losses.watch(future, call)
             return future
-        raise WorkersLost(_describe_losses())
+        raise WorkersLost(_describe_losses(RESTARTS_MAX + 1))
+
+    def _choose_pool(self, call: Callable[[], Any]) -> WorkerPool:
+        loss_count = self._losses.count_earlier(call)
+        if self._workers == 1 or loss_count < max(1, RESTARTS_MAX):
+            return self._pool
+        if self._spare is None:
+            write_stderr(f"{_describe_losses(loss_count)}; trying the lost tasks one at a time")
+            self._spare = WorkerPool(1)
+        return self._spare
 
     def survives(self, failed: Future[Any]) -> bool:
         """Whether a call failed because workers were lost, and may be submitted again.
@@ -67,7 +84,7 @@ class LocalEngine:
             return False
         # A lost worker takes all calls of its pool with it, and that is one incident.
         if self._losses.count(failed, incident=pool) > RESTARTS_MAX:
-            raise CallKeepsFailing(_describe_losses())
+            raise CallKeepsFailing(_describe_losses(RESTARTS_MAX + 1))
         self._replace(pool)
         return True
 
@@ -75,16 +92,21 @@ class LocalEngine:
         """Stop the workers at once."""
         self._pools.clear()
         self._pool.close()
+        if self._spare is not None:
+            self._spare.close()
 
     def _replace(self, broken: WorkerPool | None) -> None:
         """Start new workers in place of a pool, unless that was done already."""
         if broken is self._pool:
             self._pool.close()
             self._pool = WorkerPool(self._workers)
+        elif self._spare is not None and broken is self._spare:
+            self._spare.close()
+            self._spare = None
 
 
-def _describe_losses() -> str:
+def _describe_losses(count: int) -> str:
     return (
-        f"worker processes were lost {RESTARTS_MAX + 1} times, perhaps for lack of memory; "
+        f"worker processes were lost {count} times, perhaps for lack of memory; "
         "use fewer with --workers"
     )

@@ -22,6 +22,14 @@ class LossCounter:
 
     def count(self, lost: Future[Any], incident: Hashable) -> int:
         """Record a loss, and return the number of different incidents that its call has met."""
-        incidents = self._incidents[hash(pickle.dumps(self._calls.pop(lost, None)))]
+        incidents = self._incidents[_identify(self._calls.pop(lost, None))]
         incidents.add(incident)
         return len(incidents)
+
+    def count_earlier(self, call: Callable[[], Any]) -> int:
+        """The number of different incidents that a call has met so far."""
+        return len(self._incidents.get(_identify(call), ())) if self._incidents else 0
+
+
+def _identify(call: Callable[[], Any] | None) -> int:
+    return hash(pickle.dumps(call))
