@@ -1,6 +1,7 @@
 """One command line with `--out` and `--resume` both starts and continues the work."""
 
 import json
+import shutil
 import signal
 import time
 from contextlib import nullcontext
@@ -141,6 +142,36 @@ def test_a_run_continues_only_from_a_resume_point(has_resume_points, monkeypatch
     else:
         assert (done.returncode, "ledger.barrier_every" in done.stderr) == (2, True)
         assert files(Path("out"), but=()) == stopped
+
+
+def test_a_run_that_cannot_be_continued_says_why():
+    def refusal():
+        before = files(Path("out"), but=())
+        done = tclearn(*RUN, *RESUME)
+        assert (done.returncode, files(Path("out"), but=())) == (2, before)
+        return done.stderr
+
+    assert tclearn(*RUN, "--set", "data.semantics=12", *RESUME).returncode == 0
+    assert "data.semantics 12" in refusal()
+
+    # It was killed before it had a ledger, or even a scenario.
+    Path("out/run.json").write_text(json.dumps(summary(Path("out")) | {"status": "running"}))
+    shutil.rmtree("out/ledger")
+    assert "before its first block" in refusal()
+    Path("out/scenario.yaml").unlink()
+    assert "before its first block" in refusal()
+
+
+@pytest.mark.parametrize(
+    ("name", "reason"),
+    [("threshold.json", "an earlier release"), ("measurement.json", "other files")],
+)
+def test_a_threshold_without_a_record_of_its_own_is_not_continued(name, reason):
+    Path("out").mkdir()
+    Path("out", name).write_text('{"volts": 3}')
+    done = tclearn(*THRESHOLD, *RESUME)
+    assert (done.returncode, reason in done.stderr) == (2, True)
+    assert files(Path("out"), but=()) == {name: b'{"volts": 3}'}
 
 
 def test_a_finished_threshold_computes_nothing_and_refuses_other_options(engine):

@@ -61,12 +61,16 @@ class ThresholdDirectory(ResultDirectory):
             return StoreError(
                 f"{self.path} contains a threshold; continue it with --resume, or {REMEDY}"
             )
+        if (self.path / THRESHOLD_FILE).exists():
+            return StoreError(
+                f"{self.path} contains a threshold of an earlier release, which cannot be "
+                f"continued; {REMEDY}"
+            )
         return super().occupied(entry)
 
     def has_begun(self) -> bool:
         """Whether the folder holds a measurement that can be recognised."""
-        with self.writing():
-            return (self.path / RECORD_FILE).exists()
+        return "scenario" in (read_json(self.path / RECORD_FILE) or ())
 
     def find_difference(self, record: Mapping[str, Any]) -> StudyError | None:
         """The refusal to continue the folder's measurement as another; None if it is the same."""

@@ -28,7 +28,7 @@ from tclearn.version import __version__
 from ...adversaries import expand_faults
 from ...coalition.learning.setup.precision import is_portable_run
 from ...engine.directory import RunDirectory
-from ...engine.findings import Ending
+from ...engine.findings import WHOLE, Ending
 from ..reading.chain import open_chain
 from ..reading.inputs import RunInputs, rebuild
 from ..reading.results import RunResult, load_run
@@ -70,11 +70,22 @@ def find_earlier_run(out: Path, scenario: Scenario) -> RunResult | None:
 
     Raises:
         ReportError: The run is damaged.
-        StoreError: The run is one of another scenario.
+        StoreError: The run is one of another scenario, or too incomplete to tell.
     """
     if not os.path.lexists(out / SUMMARY_FILE):
         return None
+    if read_summary(out).status not in WHOLE and not (out / LEDGER_FOLDER).exists():
+        raise StoreError(
+            f"{out} cannot be resumed: its run is just starting, or was stopped before its first "
+            f"block; {REMEDY}, or remove it"
+        )
     earlier = load_run(out)
+    before, now = earlier.scenario.data.semantics, scenario.data.semantics
+    if before != now:
+        raise StoreError(
+            f"{out} contains a run with the behaviour of another release (data.semantics {before}, "
+            f"and this is {now}); it is kept; {REMEDY}"
+        )
     if _identify(earlier.scenario) != _identify(scenario):
         raise StoreError(
             f"{out} contains a run of another scenario, seed or input file; it is kept; {REMEDY}"
@@ -83,9 +94,9 @@ def find_earlier_run(out: Path, scenario: Scenario) -> RunResult | None:
 
 
 def _identify(scenario: Scenario) -> tuple[object, ...]:
-    """All that the results and the exit status of a run depend on; files count by content."""
+    """The settings behind the results and the exit status of a run; files count by content."""
     committed = committed_scenario_digest(scenario, CURRENT.number)
-    return committed, scenario.data.semantics, scenario.expect, list(private_lists(scenario))
+    return committed, scenario.expect, list(private_lists(scenario))
 
 
 def _read_inputs(run: Path, data: Path | None) -> tuple[RunInputs, Reference]:
