@@ -69,8 +69,8 @@ def test_a_tiny_difference_gets_no_number(question):
 @pytest.mark.parametrize("question", [{}, DIFFERENCE], ids=["ranking", "difference"])
 @pytest.mark.parametrize(
     "values",
-    [draw_scores(3, 8), [[1, 2, 4], [1, 2, 4]], [[1], [2]]],
-    ids=["decided", "identical", "one run"],
+    [draw_scores(3, 8), [[1, 2, 4], [1, 2, 4]], [[1, 2, 4], [4, 2, 1]], [[1], [2]]],
+    ids=["decided", "identical", "equal means", "one run"],
 )
 def test_other_results_get_no_advice(question, values):
     assert "undecided" not in summarise(values, **question).to_json()

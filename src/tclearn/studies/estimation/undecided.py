@@ -44,7 +44,8 @@ def _project_ranking(
         rival for rival in tied if not are_identical(ranking.results, best.cells, rival.cells)
     ]
     count = min(cell.replications for method in (best, *rivals) for cell in method.cells)
-    if not rivals or not can_project(count):
+    has_gap = any(rival.worst.estimate.value != best.worst.estimate.value for rival in rivals)
+    if not has_gap or not can_project(count):
         return
     if len(rivals) < len(tied):  # as in `defeats`, if the best method cannot beat all others
         error /= comb(len(ranking.methods), 2)
