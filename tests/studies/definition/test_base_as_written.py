@@ -274,6 +274,13 @@ def test_a_hospital_gets_its_own_copy_of_the_quorum_set_of_its_tag_to_edit():
         assert cell.protocol.quorum_sets == by_hand.protocol.quorum_sets
 
 
+def test_options_of_a_run_build_a_quorum_set_without_that_of_the_tag():
+    path = write("run.yaml", TAGGED | {"quorum_sets": {"zone=far": NESTED, "default": FLAT}})
+    options = [f"quorum_sets.hospital-2.{key}={value}" for key, value in FLAT.items()]
+    sets = load(path, options).protocol.quorum_sets
+    assert sets["hospital-2"] == sets["default"]
+
+
 def test_a_study_may_give_quorum_sets_to_both_a_tag_and_its_member():
     keys = {"quorum_sets": {"zone=far": NESTED, "hospital-2": FLAT, "default": FLAT}}
     write("base.yaml", TAGGED)

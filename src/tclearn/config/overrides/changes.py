@@ -92,12 +92,14 @@ def override(
     overrides: Iterable[Override],
     grammar: JsonSchema,
     has_dots: Callable[[YamlPath], bool] = _no_dots,
+    *,
+    copies_tags: bool = False,
 ) -> None:
     """Apply the overrides of a command line in order, each as `put` does."""
     for key, value, place, author in overrides:
         if key in grammar["properties"]:
             document.replaced.setdefault(key, document.tree.get(key))
-        put(document, key, value, place, grammar, has_dots, author=author)
+        put(document, key, value, place, grammar, has_dots, author=author, copies_tags=copies_tags)
 
 
 def put(
@@ -109,17 +111,20 @@ def put(
     has_dots: Callable[[YamlPath], bool] = _no_dots,
     *,
     author: str | None = None,
+    copies_tags: bool = True,
 ) -> None:
     """Set a value at a dotted key, and spell it out. Missing sections start from their defaults.
 
     Args:
         has_dots: Whether the keys of the mapping at a path are dotted paths, as in a sweep.
         author: What notes call the change; by default its place.
+        copies_tags: Whether a hospital's new entry starts from that of its tag, as in a study.
+            Otherwise it starts empty, so that several overrides can build it key by key.
 
     Raises:
         ScenarioError: The path cannot be set.
     """
-    setter = Setter(document, grammar, place, has_dots)
+    setter = Setter(document, grammar, place, has_dots, copies_tags=copies_tags)
     for full_key, part in expand_setting(key, value).items():
         setter.set(full_key.split(".", DEPTH_MAX), part, author or str(place))
     # The next change may concern a part of this value.
@@ -135,7 +140,10 @@ class Setter:
         grammar: JsonSchema,
         place: Place,
         has_dots: Callable[[YamlPath], bool] = _no_dots,
+        *,
+        copies_tags: bool = True,
     ) -> None:
+        self._copies_tags = copies_tags
         self._document = document
         self._grammar = grammar
         self._has_dots = has_dots
@@ -150,7 +158,7 @@ class Setter:
             step, rest = self._split_first_step(container, path, rest)
             if isinstance(container, dict):
                 step = find_hospital_key(*self._in_scenario(path), step)
-                if rest:
+                if rest and self._copies_tags:
                     self._copy_tag_entry(container, path, step)
                 rest = fit_steps(dotted((*path, step)), container.get(step), rest)
             if not rest:
