@@ -4,6 +4,8 @@ The references work on gradients, which a server subtracts, and give a two-class
 """
 
 import json
+from collections import Counter
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -11,10 +13,14 @@ import torch
 from sklearn.datasets import load_digits, load_wine
 from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy
 
+from tclearn.config.rng import stream_seed
+from tclearn.fl.attacks.attack import collude
 from tclearn.fl.models.model import from_bytes
+from tclearn.ledger.poisoner_search import Search, SearchStage
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.learning.attacks import joint_attack
 from tclearn.studies.execution.replication import simulate_in_memory
 
 pytestmark = pytest.mark.slow
@@ -66,6 +72,7 @@ ATTACKS = {
     "mimic": ({}, lambda honest, *_: honest[0]),
     "sign-flip": ({}, lambda _, x, y, gradient: -gradient(x, y)),
     "scaling": ({"factor": 3}, lambda _, x, y, gradient: 3 * gradient(x, y)),
+    "label-flip": ({}, lambda _, x, y, gradient: gradient(x, (y + 1) % gradient.class_count)),
     "missed-class": (
         {"missed": "1", "called": "0"},
         lambda _, x, y, gradient: gradient(x, torch.where(y == 1, 0, y)),
@@ -106,6 +113,7 @@ def train_plainly(coalition, attack, absent=()):
             loss = 2 * binary_cross_entropy_with_logits(outputs[:, 0], labels.double())
         return torch.autograd.grad(loss, leaf)[0].flatten()
 
+    gradient.class_count = max(len(model), 2)
     for _ in range(ROUNDS):
         honest = torch.stack([gradient(*rows) for rows in honest_sets])
         sent = torch.stack([*honest, *(attack(honest, *rows, gradient) for rows in sets[5:])])
@@ -121,6 +129,26 @@ def test_a_run_agrees_with_the_formula_of_the_paper(tmp_path, name, class_count)
     coalition = bootstrap(scenario)
     model = read_matrix(coalition, learn(scenario, coalition).model)
     torch.testing.assert_close(model, train_plainly(coalition, reference), atol=1e-5, rtol=0)
+
+
+def test_a_run_with_gaussian_noise_agrees_with_plain_pytorch(tmp_path):
+    """Each attacker sends new noise in every round. The reference shares only the seeds."""
+    scenario = load(tmp_path, 3, {"attack": "gaussian", "sigma": 0.05})
+    coalition = bootstrap(scenario)
+    seeds = (
+        stream_seed(coalition.plan.seed, f"hospital-{number}", "poison-delta", slot, 0)
+        for slot in range(1, ROUNDS + 1)
+        for number in (6, 7)
+    )
+
+    def send_noise(honest, *_):
+        rng = torch.Generator().manual_seed(next(seeds))
+        noise = 0.05 * torch.randn(honest.shape[1], generator=rng)
+        update = torch.column_stack((noise[:3], noise[3:].view(3, -1)))
+        return -update.flatten() / RATE
+
+    model = read_matrix(coalition, learn(scenario, coalition).model)
+    torch.testing.assert_close(model, train_plainly(coalition, send_noise), atol=1e-5, rtol=0)
 
 
 @pytest.mark.parametrize(("load_data", "share_min"), [(load_wine, 0.9), (load_digits, 0.75)])
@@ -158,6 +186,57 @@ def test_colluders_ignore_a_hospital_whose_update_never_comes(tmp_path, outage):
     assert outcome.accepted_count == ROUNDS
     expected = train_plainly(coalition, ATTACKS["inner-product"][1], absent=[5])
     torch.testing.assert_close(read_matrix(coalition, outcome.model), expected, atol=1e-5, rtol=0)
+
+
+@pytest.mark.parametrize(
+    "outage",
+    [
+        {"kind": "crash", "hospital": 5, "at": "1 us", "recover": "2 us"},
+        {"kind": "partition", "groups": [[5], [1, 2, 3, 4, 6, 7]], "start": "0 s", "heal": "2 us"},
+    ],
+    ids=str,
+)
+def test_colluders_use_a_hospital_that_is_back_in_time(tmp_path, outage):
+    scenario = load(tmp_path, 3, {"attack": "inner-product", "factor": 0.5}, outage)
+    coalition = bootstrap(scenario)
+    model = read_matrix(coalition, simulate_in_memory(scenario, coalition).model)
+    expected = train_plainly(coalition, ATTACKS["inner-product"][1])
+    torch.testing.assert_close(model, expected, atol=1e-5, rtol=0)
+
+
+@pytest.mark.parametrize("fraction", ["20 %", "100 %"])
+def test_colluders_ignore_a_hospital_that_lacks_consent(tmp_path, monkeypatch, fraction):
+    settings = [f"notices=[{{kind: withdraw, hospital: 1, fraction: {fraction}, from_round: 2}}]"]
+    read_counts = []
+
+    def count_and_collude(attack, scene):
+        read_counts.append(len(scene.honest))
+        return collude(attack, scene)
+
+    monkeypatch.setattr(joint_attack, "collude", count_and_collude)
+    scenario = load(tmp_path, 3, {"attack": "inner-product", "factor": 4}, settings=settings)
+    updates = simulate_in_memory(scenario, bootstrap(scenario)).updates
+    sent_counts = Counter(row.slot for row in updates if not row.origin.poisoned)
+    attacked_slots = sorted({row.slot for row in updates if row.origin.poisoned})
+    assert read_counts == [sent_counts[slot] for slot in attacked_slots]
+    assert min(read_counts) < 5
+
+
+def test_colluders_see_only_the_group_that_a_search_is_testing(tmp_path, monkeypatch):
+    settings = "combination=none", "validation={}", "proof.norm_bound=3", "protection.search={}"
+    settings += "protection.aggregation=masking", "rounds=1"
+    scenario = load(tmp_path, 3, {"attack": "mimic"}, settings=settings)
+    attacks = []
+    choose = joint_attack.JointAttack.choose_updates
+    monkeypatch.setattr(
+        joint_attack.JointAttack, "choose_updates", lambda own: attacks.append(own) or choose(own)
+    )
+    simulate_in_memory(scenario, bootstrap(scenario))
+    attack = attacks[0]
+    search = Search(SearchStage.GROUPS, groups=(frozenset(scenario.hospitals[3:]),))
+    turn = replace(attack.turn, state=replace(attack.turn.state, search=search))
+    updates, _ = choose(replace(attack, turn=turn))
+    assert updates["hospital-7"].equal(attack.deltas["hospital-4"].result())
 
 
 def test_pushing_each_weight_raises_the_loss_under_the_median_more_than_a_shift(tmp_path):

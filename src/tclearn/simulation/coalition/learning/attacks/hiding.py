@@ -46,12 +46,13 @@ class Turn:
     def authors(self) -> Set[NodeId]:
         """The hospitals that train in the slot, and whose update can reach the leader.
 
-        One that has been down or cut off since the last block may lack the model, so it is left out
-        even if it is back.
+        One that is down or cut off when the attackers' training ends is left out, since they cannot
+        tell whether it will be back before the leader stops waiting.
         """
         state = self.state
         timeline = FaultTimeline.of(self.scenario)
-        span = Span(self._round_number, state.time_us, max(state.time_us, self.trained_at_us))
+        time_us = max(state.time_us, self.trained_at_us)
+        span = Span(self._round_number, time_us, time_us)
         absent = timeline.find_absent(span) | timeline.find_cut_off(
             state.leader_at(self.slot), span
         )
