@@ -2,7 +2,8 @@
 
 In a clinical table, a trigger takes only values that patients have. That would make it nearly
 invisible at the dark border of an image. The evidence for pixels must therefore rule out a table:
-many columns with one name and one range, and more shades than the answers to a questionnaire have.
+many columns with one name and one range, more shades than the answers to a questionnaire have, and
+neighbours that are alike in two directions.
 """
 
 import re
@@ -22,6 +23,10 @@ _SHADES_MIN: Final = 16
 _SPANNING_SHARE_MIN: Final = 0.25
 """The share of the pixels that must each range from about black to about white."""
 _SPAN_MIN: Final = 0.9
+_SIDE_MIN: Final = 5
+_LIKENESS_MIN: Final = 0.07
+"""How much more a pixel must correlate with its neighbours than with one half an image away.
+Digits of 8 by 8 pixels have about 0.25, and 0.1 in black and white; unrelated columns have 0."""
 _NUMBER: Final = re.compile(r"\d+")
 
 
@@ -58,5 +63,17 @@ def find_flat_pixels(features: NDArray[np.float32], cohort: Cohort) -> FlatPixel
     shade_count = len(np.unique(shades[np.abs(features[:, is_pixel]) < limit]))  # if not clipped
     if is_spanning.mean() < _SPANNING_SHARE_MIN or 2 < shade_count < _SHADES_MIN:
         return None
+    if not _forms_grid(shades):
+        return None
     ink = white if np.median(shades) < 255 / 2 else black
     return FlatPixels(is_pixel, np.clip((ink - means) / deviations, -limit, limit))
+
+
+def _forms_grid(shades: NDArray[np.float64]) -> bool:
+    """Whether, for some width of the images [n, d], pixels resemble those beside and below them."""
+    count = shades.shape[1]
+    spectra = np.fft.rfft(shades - shades.mean(0), 2 * count)
+    covariances = np.fft.irfft((np.abs(spectra) ** 2).sum(0))  # by the distance between columns
+    widths = np.arange(_SIDE_MIN, count // _SIDE_MIN + 1)
+    leads = np.minimum(covariances[1], covariances[widths]) - covariances[widths // 2]
+    return bool(leads.max() > _LIKENESS_MIN * covariances[0])
