@@ -15,7 +15,7 @@ from tclearn.reports.console.report import report_output
 from tclearn.reports.threshold.answer import tabulate_attackers
 from tclearn.reports.threshold.attack_words import ATTACK_WORDS
 from tclearn.reports.threshold.harms import describe_missing_harms
-from tclearn.reports.threshold.model import describe_attack
+from tclearn.reports.threshold.model import describe_attack, describe_mechanism
 from tclearn.reports.threshold.report import tolerance_page
 from tclearn.reports.threshold.summary import tolerance_parts
 from tclearn.reports.threshold.text import advise, compare_with_third, tolerance_table
@@ -332,6 +332,13 @@ def test_the_summary_and_the_headline_of_the_page_say_how_they_fail(verbose, tmp
     for text in summary, tolerance_page(tmp_path).verdict.reason:
         for words in "blocked", "0 of 15 rounds", "14 without", "untrained", SCP_STALL:
             assert words in text
+
+
+def test_training_that_goes_on_is_only_partly_blocked():
+    counts = {"rounds": 15, "accepted": 14, "accepted_without_attackers": 15}
+    mechanism = Mechanism(kind="blocked", accepted_poisoned=0, untrained_runs=0, **counts)
+    (line,) = describe_mechanism(replace(scores_losing(5).drops[0], seeds=5, mechanism=mechanism))
+    assert "partly blocked" in line
 
 
 def test_every_finding_on_the_page_has_a_label(tmp_path):

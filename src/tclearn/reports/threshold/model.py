@@ -24,7 +24,7 @@ _TEST_SETS: Final = {
     "generated": ", each with {patients} newly generated test patients",
 }
 _MECHANISMS: Final[Mapping[MechanismKind, str]] = {
-    "blocked": "training was blocked, and no poison was accepted",
+    "blocked": "training was {partly}blocked, and no poison was accepted",
     "poisoned": "poison was accepted",
     "both": "poison was accepted, and training was partly blocked",
     "neither": "no poison was accepted, and no round was lost",
@@ -170,7 +170,8 @@ def describe_mechanism(drop: ScoreDrop) -> Iterator[str]:
         counts += ", so the score is that of the untrained model"
     elif mechanism.untrained_runs:
         counts += f"; the model stayed untrained in {plural(mechanism.untrained_runs, 'run')}"
-    yield f"{_MECHANISMS[mechanism.kind]}: {counts}"
+    words = _MECHANISMS[mechanism.kind].format(partly="partly " if mechanism.accepted else "")
+    yield f"{words}: {counts}"
 
 
 def name_attackers(drop: ScoreDrop) -> str:
