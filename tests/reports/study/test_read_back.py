@@ -356,7 +356,7 @@ CONDITIONS = {
         [HALT, "faulty.placement=first", "time_limit=1 s"],
         [HALT, "faulty.placement=first"],
     ),
-    "include the exchange of the model": ([], ["verdicts.asked=false"]),
+    "but not the model": ([], ["verdicts.asked=false"]),
     "reject all poison": (["question={kind: rate, of: judgement}", POISON], [HALT, POISON]),
     "50 % of the runs succeed (question.level); 2 of 20 runs failed with 2": (
         [JUDGEMENT],

@@ -273,8 +273,8 @@ def _state_counted_verdicts(results: StudyFacts) -> str:
     place = name_ties(judged, [cell.axes for cell in costs], results.unit)
     subject = f"With {place}, times" if place else "Times"
     return (
-        f"{subject} and traffic include the exchange of the model and of the verdicts on it; "
-        "'verdicts: {asked: false}' leaves that out."
+        f"{subject} and traffic include the proposal and the verdicts on it, but not the model; "
+        "'verdicts: {asked: false}' measures consensus alone."
     )
 
 
