@@ -47,7 +47,8 @@ LINE_WIDTH_MAX = 88
 INTRODUCTION = """\
 # Python reference
 
-This page describes every public name. For an introduction, read [Use Python](../python.md). \
+This page describes the names that `tclearn` exports or the manual imports. \
+For an introduction, read [Use Python](../python.md). \
 `make docs` generates the page from the docstrings.
 
 G is the shared validation set, L is a hospital's local validation set, and T is the test set. \
