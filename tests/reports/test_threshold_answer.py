@@ -334,11 +334,14 @@ def test_the_summary_and_the_headline_of_the_page_say_how_they_fail(verbose, tmp
             assert words in text
 
 
-def test_training_that_goes_on_is_only_partly_blocked():
-    counts = {"rounds": 15, "accepted": 14, "accepted_without_attackers": 15}
-    mechanism = Mechanism(kind="blocked", accepted_poisoned=0, untrained_runs=0, **counts)
+@pytest.mark.parametrize(
+    ("kind", "count", "words"), [("blocked", 14, "partly blocked"), ("neither", 15, "median")]
+)
+def test_a_mechanism_claims_no_more_than_its_counts_show(kind, count, words):
+    counts = {"rounds": 15, "accepted": count, "accepted_without_attackers": 15}
+    mechanism = Mechanism(kind=kind, accepted_poisoned=0, untrained_runs=0, **counts)
     (line,) = describe_mechanism(replace(scores_losing(5).drops[0], seeds=5, mechanism=mechanism))
-    assert "partly blocked" in line
+    assert words in line
 
 
 def test_every_finding_on_the_page_has_a_label(tmp_path):

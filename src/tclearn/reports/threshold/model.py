@@ -170,6 +170,8 @@ def describe_mechanism(drop: ScoreDrop) -> Iterator[str]:
         counts += ", so the score is that of the untrained model"
     elif mechanism.untrained_runs:
         counts += f"; the model stayed untrained in {plural(mechanism.untrained_runs, 'run')}"
+    if mechanism.kind == "neither":
+        counts += "; poison that is left out can still shift a median, or displace honest data"
     words = _MECHANISMS[mechanism.kind].format(partly="partly " if mechanism.accepted else "")
     yield f"{words}: {counts}"
 

@@ -175,7 +175,8 @@ class Mechanism:
 
     kind: MechanismKind
     """Whether the attackers `blocked` rounds, got poison accepted (`poisoned`), or did `both`. With
-    `neither`, any harm comes from updates that are missing from the accepted models."""
+    `neither`, any harm comes from updates that are left out: their data are missing, and they may
+    have shifted a median."""
     rounds: int
     accepted: int
     """The rounds in which a model was accepted."""
