@@ -128,14 +128,17 @@ def _check_height(path: Path, rows: Sequence[Row], index: int) -> None:
 
     pairs = zip_longest(map(clean_column_name, rows[index].cells), rows[end].cells, fillvalue="")
     # Leading columns may label the rows, and need no name.
-    columns = list(dropwhile(lambda pair: not pair[0], pairs))
-    names = [name for name, _ in columns if name]
-    lacks_name = any(not name and looks_like_number(cell) for name, cell in columns)
-    if end - start > 2 and (lacks_name or len(set(names)) < len(names)):
+    columns = dict(dropwhile(lambda column: not column[1][0], enumerate(pairs, 1)))
+    names = [name for name, _ in columns.values() if name]
+    unnamed = [at for at, (name, cell) in columns.items() if not name and looks_like_number(cell)]
+    if end - start > 2 and (unnamed or len(set(names)) < len(names)):
+        # The other rows may be titles or data, and then the missing name is the only mistake.
+        line = rows[index].line
+        lack = f"column {unnamed[0]} has no name in line {line}, and " if unnamed else ""
         raise DataError(
-            f"{path}, lines {rows[start].line} to {rows[end - 1].line}: the header seems to have "
-            f"{end - start} rows, and only two can be joined; give each column its own name in a "
-            "single row"
+            f"{path}, lines {rows[start].line} to {rows[end - 1].line}: {lack}the header seems to "
+            f"have {end - start} rows, of which only two can be joined; give each column its own "
+            "name in a single row"
         )
 
 

@@ -204,3 +204,10 @@ def test_a_header_of_three_rows_is_named_as_the_cause(tmp_path, header, settings
     (tmp_path / "t.csv").write_text(header + "\n0,1,2,3,4\n1,5,6,7,8" * 50)
     with pytest.raises(DataError, match=r"lines 1 to 3: .* 3 rows"):
         inspect_data_file(str(tmp_path / "t.csv"), settings)
+
+
+def test_a_column_without_a_name_is_still_named_below_title_lines(tmp_path):
+    header = "Registry,Stroke\nExported by,Admin\nage,dose,outcome,"
+    (tmp_path / "t.csv").write_text(header + "\n50,1,0,3\n60,5,1,7" * 50)
+    with pytest.raises(DataError, match="column 4 has no name in line 3"):
+        inspect_data_file(str(tmp_path / "t.csv"))
