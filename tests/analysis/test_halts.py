@@ -87,6 +87,12 @@ def test_a_deaf_hospital_is_the_one_that_is_cut_off(tmp_path):
     assert run.facts.outages[0].startswith("a firewall kept {d} from hearing {a, b, c}")
 
 
+def test_a_delay_of_one_round_is_listed_with_that_round(tmp_path):
+    delay = {"kind": "delay", "hospital": "d", "extra": "1 ms", "until_round": 1}
+    (outage,) = store_run(tmp_path, faults=[delay]).facts.outages
+    assert outage.endswith("1 ms in round 1")
+
+
 def test_the_automatic_time_limit_outlasts_an_outage():
     faults = [crash([*"cd"], recover="67 min")]
     assert run_trial(trial_of(faults=faults)).findings[Property.TERMINATION].status == "held"

@@ -61,7 +61,8 @@ def describe_outages(
             continue
         last = fault.until_round
         until = f"round {last}" if last is not None and last < last_round else "the end"
-        rounds = f"from round {fault.from_round} until {until}"
+        first = fault.from_round
+        rounds = f"in round {last}" if first == last else f"from round {first} until {until}"
         if isinstance(fault, Partition):
             yield f"{_describe_partition(fault)} {rounds}"
         elif isinstance(fault, Firewall):
