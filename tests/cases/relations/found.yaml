@@ -220,3 +220,9 @@
     - "training: {optimizer: adamw, learning_rate: 0.1, steps: 6}"
     - "faults: [{kind: equivocate, hospital: 4, until_round: 3}]"
     - "faults: [{kind: partition, groups: [[3, 1], [4, 2]], start: 496 ms, heal: never}]"
+- name: the delay of a hospital that is down was listed
+  relation: idle
+  seed: 0
+  pieces:
+    - "faults: [{kind: delay, hospital: 4, extra: 100 ms}]"
+    - "faults: [{kind: crash, hospital: 4, at: 0 s}]"
