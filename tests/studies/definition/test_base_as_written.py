@@ -314,3 +314,30 @@ def test_an_override_of_an_axis_may_name_a_tag():
     key = "network.uplinks.zone=far"
     cell = plan_cell({"sweep": {key: ["2 Mbit/s"]}}, f"{key}=9 Mbit/s")
     assert set(resolve_scenario(cell)["network"]["uplinks"].values()) == {"9 Mbit/s"}
+
+
+@pytest.mark.parametrize(("written", "changed"), [("last", "3"), ("3", "last")])
+def test_last_is_not_taken_for_a_hospital_that_is_last_only_until_the_hospitals_change(
+    written, changed
+):
+    scenario = {"hospitals": 3, "network": {"uplinks": {written: "1 Mbit/s"}}}
+    key = f"network.uplinks.{changed}"
+    both = {"network": {"uplinks": {written: "1 Mbit/s", changed: "9 Mbit/s"}}}
+    by_hand = load(write("hand.yaml", {"hospitals": 5} | both))
+    write("base.yaml", {})
+    sweep = {"scenario": scenario, "sweep": {key: ["9 Mbit/s"], "hospitals": [5]}}
+    cells = [
+        load(write("run.yaml", scenario), [f"{key}=9 Mbit/s", "hospitals=5"]),
+        plan_cell(sweep),
+        plan_cell(sweep, stored=True),
+        plan_cell({"scenario": scenario, "sweep": {"hospitals": [5]}}, f"{key}=9 Mbit/s"),
+    ]
+    for cell in cells:
+        assert cell.network.uplinks_bits_per_s == by_hand.network.uplinks_bits_per_s
+
+
+def test_last_in_a_study_follows_the_cell_although_the_base_has_an_entry_for_its_own_last():
+    write("base.yaml", {"hospitals": 3, "network": {"uplinks": {"last": "1 Mbit/s"}}})
+    keys = {"scenario": {"network.uplinks.last": "9 Mbit/s"}, "sweep": {"hospitals": [5]}}
+    uplinks = resolve_scenario(plan_cell(keys))["network"]["uplinks"]
+    assert uplinks == {"hospital-3": "1 Mbit/s", "hospital-5": "9 Mbit/s"}

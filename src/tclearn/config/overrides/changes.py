@@ -96,6 +96,8 @@ def override(
     copies_tags: bool = False,
 ) -> None:
     """Apply the overrides of a command line in order, each as `put` does."""
+    overrides = list(overrides)
+    document.changing_keys.update(find_root(change.key) for change in overrides)
     for key, value, place, author in overrides:
         if key in grammar["properties"]:
             document.replaced.setdefault(key, document.tree.get(key))
@@ -157,7 +159,8 @@ class Setter:
         while True:
             step, rest = self._split_first_step(container, path, rest)
             if isinstance(container, dict):
-                step = find_hospital_key(*self._in_scenario(path), step)
+                knows_last = "hospitals" not in self._document.changing_keys
+                step = find_hospital_key(*self._in_scenario(path), step, knows_last=knows_last)
                 if rest and self._copies_tags:
                     self._copy_tag_entry(container, path, step)
                 rest = fit_steps(dotted((*path, step)), container.get(step), rest)

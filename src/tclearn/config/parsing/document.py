@@ -86,6 +86,9 @@ class Document:
     sites: dict[str, str] = field(default_factory=dict)
     """The hospital of each site, by the spelling in the data."""
 
+    changing_keys: set[str] = field(default_factory=set)
+    """The top-level keys of the scenario that overrides or a study change, sooner or later."""
+
     def copy(self) -> "Document":
         """Return a document that can be changed without changing this one."""
         return replace(
@@ -97,6 +100,7 @@ class Document:
             assignments=list(self.assignments),
             notes=list(self.notes),
             sites=dict(self.sites),
+            changing_keys=set(self.changing_keys),
         )
 
     def copy_places(self, written: YamlPath, home: YamlPath, value: object) -> None:

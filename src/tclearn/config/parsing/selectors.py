@@ -134,14 +134,21 @@ def resolve_positions(
     _rename_selectors(document, name)
 
 
-def find_hospital_key(scenario: Tree, path: YamlPath, key: str) -> str:
+def find_hospital_key(scenario: Tree, path: YamlPath, key: str, *, knows_last: bool) -> str:
     """Return the key under which the mapping at a path already has the hospital that `key` selects.
 
     If the mapping has no such entry, or is not keyed by hospitals, this is `key` itself.
+
+    Args:
+        knows_last: Whether `last` and `last-N` may be taken for the hospitals that they select now.
     """
     if not _is_keyed(path) or key in (entries := at(scenario, path)):
         return key
-    return next((written for written in entries if _are_same(scenario, written, key)), key)
+    for written in entries:
+        is_certain = knows_last or not (is_from_end(written) or is_from_end(key))
+        if is_certain and _are_same(scenario, written, key):
+            return str(written)
+    return key
 
 
 def find_tag_key(scenario: Tree, path: YamlPath, key: str) -> str | None:
