@@ -341,3 +341,24 @@ def test_last_in_a_study_follows_the_cell_although_the_base_has_an_entry_for_its
     keys = {"scenario": {"network.uplinks.last": "9 Mbit/s"}, "sweep": {"hospitals": [5]}}
     uplinks = resolve_scenario(plan_cell(keys))["network"]["uplinks"]
     assert uplinks == {"hospital-3": "1 Mbit/s", "hospital-5": "9 Mbit/s"}
+
+
+@pytest.mark.parametrize("stored", [False, True])
+def test_axes_of_a_study_without_a_base_build_a_quorum_set_without_that_of_the_tag(stored):
+    study = {key: value for key, value in STUDY.items() if key != "base"}
+    study["scenario"] = TAGGED | {"quorum_sets": {"zone=far": NESTED, "default": FLAT}}
+    study["sweep"] = {"quorum_sets.2.threshold": [2], "quorum_sets.2.validators": [[1, 2]]}
+    plan = planned(json.dumps(study))
+    if stored:
+        plan = planned(json.dumps(resolve_plan(plan)))
+    assert not plan.families[0].task.scenario.protocol.quorum_sets["hospital-2"].inner_sets
+
+
+@pytest.mark.parametrize(
+    "change", [{"quorum_sets.zone=far.threshold": 3}, {"tags.zone.far": [1]}], ids=str
+)
+def test_a_hospital_still_follows_a_tag_that_a_study_changes(change):
+    write("base.yaml", TAGGED | {"quorum_sets": {"zone=far": NESTED, "default": FLAT}})
+    alone = plan_cell({"sweep": {"axis": {"tag": change}}})
+    beside = plan_cell({"sweep": {"axis": {"tag": change, "own": {"quorum_sets.2": FLAT}}}})
+    assert beside.protocol.quorum_sets == alone.protocol.quorum_sets

@@ -20,7 +20,7 @@ from ..overrides.kind_changes import (
 )
 from ..parsing.document import Assignment, Document, refuse_all
 from ..parsing.grammar import JsonSchema, default_at
-from ..parsing.selectors import find_hospital_key, find_tag_key
+from ..parsing.selectors import find_hospital_key
 from ..parsing.spelling import spell_choice, spell_out
 from ..parsing.yaml_loader import DEPTH_MAX, Tree, advise_on_null, dotted, read_yaml
 from ..schema.data_section import find_source_keys
@@ -92,8 +92,6 @@ def override(
     overrides: Iterable[Override],
     grammar: JsonSchema,
     has_dots: Callable[[YamlPath], bool] = _no_dots,
-    *,
-    copies_tags: bool = False,
 ) -> None:
     """Apply the overrides of a command line in order, each as `put` does."""
     overrides = list(overrides)
@@ -101,7 +99,7 @@ def override(
     for key, value, place, author in overrides:
         if key in grammar["properties"]:
             document.replaced.setdefault(key, document.tree.get(key))
-        put(document, key, value, place, grammar, has_dots, author=author, copies_tags=copies_tags)
+        put(document, key, value, place, grammar, has_dots, author=author)
 
 
 def put(
@@ -113,20 +111,17 @@ def put(
     has_dots: Callable[[YamlPath], bool] = _no_dots,
     *,
     author: str | None = None,
-    copies_tags: bool = True,
 ) -> None:
     """Set a value at a dotted key, and spell it out. Missing sections start from their defaults.
 
     Args:
         has_dots: Whether the keys of the mapping at a path are dotted paths, as in a sweep.
         author: What notes call the change; by default its place.
-        copies_tags: Whether a hospital's new entry starts from that of its tag, as in a study.
-            Otherwise it starts empty, so that several overrides can build it key by key.
 
     Raises:
         ScenarioError: The path cannot be set.
     """
-    setter = Setter(document, grammar, place, has_dots, copies_tags=copies_tags)
+    setter = Setter(document, grammar, place, has_dots)
     for full_key, part in expand_setting(key, value).items():
         setter.set(full_key.split(".", DEPTH_MAX), part, author or str(place))
     # The next change may concern a part of this value.
@@ -142,10 +137,7 @@ class Setter:
         grammar: JsonSchema,
         place: Place,
         has_dots: Callable[[YamlPath], bool] = _no_dots,
-        *,
-        copies_tags: bool = True,
     ) -> None:
-        self._copies_tags = copies_tags
         self._document = document
         self._grammar = grammar
         self._has_dots = has_dots
@@ -161,8 +153,6 @@ class Setter:
             if isinstance(container, dict):
                 knows_last = "hospitals" not in self._document.changing_keys
                 step = find_hospital_key(*self._in_scenario(path), step, knows_last=knows_last)
-                if rest and self._copies_tags:
-                    self._copy_tag_entry(container, path, step)
                 rest = fit_steps(dotted((*path, step)), container.get(step), rest)
             if not rest:
                 break
@@ -220,12 +210,6 @@ class Setter:
         if path[:1] == ("scenario",):  # in a study
             return self._document.tree["scenario"], path[1:]
         return self._document.tree, path
-
-    def _copy_tag_entry(self, entries: dict[str, Tree], path: YamlPath, hospital: str) -> None:
-        """Give a hospital its own copy of the entry that the file has for its tag, to edit it."""
-        tag = find_tag_key(*self._in_scenario(path), hospital)
-        if tag is not None and (*path, tag) not in self._document.overrides:
-            entries[hospital] = deepcopy(entries[tag])
 
     def _expand(self, section: dict[str, Tree], path: YamlPath, change: dict[str, Tree]) -> None:
         """Write out a short form of which a part is about to change."""

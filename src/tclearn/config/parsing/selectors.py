@@ -153,12 +153,18 @@ def find_hospital_key(scenario: Tree, path: YamlPath, key: str, *, knows_last: b
 
 def find_tag_key(scenario: Tree, path: YamlPath, key: str) -> str | None:
     """Return the tag whose entry in the mapping at a path applies to the hospital `key`, if any."""
-    if not _is_keyed(path) or key in (entries := at(scenario, path)):
+    entries = at(scenario, path)
+    if find_hospital_key(scenario, path, key, knows_last=True) in entries:
         return None
     for tag, members in _group_by_tag(find(scenario, ("tags",))).items():
         if tag in entries and any(_are_same(scenario, member, key) for member in members):
             return tag
     return None
+
+
+def find_keyed_mappings(document: Document) -> Iterator[tuple[YamlPath, dict[str, Tree]]]:
+    """Yield each mapping whose keys are hospitals or tags, with its path."""
+    return ((path, value) for path, value in _find(document, _KEYED) if isinstance(value, dict))
 
 
 def _is_keyed(path: YamlPath) -> bool:
@@ -242,9 +248,8 @@ def _rename_selectors(document: Document, name: Callable[[Any], Any]) -> None:
     """Replace each value and key that selects a hospital with what `name` returns for it."""
     for path, selector in _find(document, (*_SINGLE, *(f"{pattern}.*" for pattern in _LISTS))):
         at(document.tree, path[:-1])[path[-1]] = name(selector)
-    for path, mapping in _find(document, _KEYED):
-        if isinstance(mapping, dict):
-            _rename_keys(document, path, name)
+    for path, _ in find_keyed_mappings(document):
+        _rename_keys(document, path, name)
 
 
 def _rename_keys(document: Document, path: YamlPath, name: Callable[[str], str]) -> None:

@@ -5,10 +5,13 @@ for the whole study, because a stored study has one scenario for all its cells.
 """
 
 from collections.abc import Sequence
+from copy import deepcopy
 from typing import Any, Final, TypeAlias
 
 from tclearn.config.parsing.document import Document, find
 from tclearn.config.parsing.selectors import (
+    find_keyed_mappings,
+    find_tag_key,
     imply_hospitals,
     is_from_end,
     read_hospitals,
@@ -51,6 +54,27 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
     # The owners of the quorum sets stay the hospitals of a cell that has a default set, or none.
     if not _has_other_owners(settings, hospitals):
         imply_hospitals(base)
+
+    _copy_tag_entries(base, hospitals, settings)
+
+
+def _copy_tag_entries(base: Document, hospitals: Sequence[str], settings: Settings) -> None:
+    """Give a hospital a copy of its tag's entry, if the study may change a part of it.
+
+    All cells get the copy, so there is none if the study also changes the tag or its entry.
+    """
+    for path, entries in find_keyed_mappings(base):
+        values = _list_values(settings, *map(str, path))
+        changes = [
+            change for value in values if isinstance(value, dict) for change in value.items()
+        ]
+        changed_keys = {key for key, _ in changes}
+        for key in (key for key, value in changes if isinstance(value, dict)):
+            tag = find_tag_key(base.tree, path, key)
+            if tag is None or tag in changed_keys:
+                continue
+            if not _list_values(settings, "tags", *tag.split("=", 1)):
+                entries[select_hospital(key, hospitals)] = deepcopy(entries[tag])
 
 
 def _is_moved(name: str, names: Sequence[str], hospitals: Sequence[str]) -> bool:
