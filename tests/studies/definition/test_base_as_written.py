@@ -362,3 +362,9 @@ def test_a_hospital_still_follows_a_tag_that_a_study_changes(change):
     alone = plan_cell({"sweep": {"axis": {"tag": change}}})
     beside = plan_cell({"sweep": {"axis": {"tag": change, "own": {"quorum_sets.2": FLAT}}}})
     assert beside.protocol.quorum_sets == alone.protocol.quorum_sets
+
+
+def test_a_tag_in_a_value_of_several_lines_is_no_part_of_the_key():
+    setting = "quorum_sets.default=threshold: 2\nvalidators:\n- zone=far"
+    sets = load(write("run.yaml", TAGGED), [setting]).protocol.quorum_sets
+    assert list(sets["default"].validators) == ["hospital-1", "hospital-2"]

@@ -34,7 +34,7 @@ OVERRIDES_MAX: Final = 1000
 """The most overrides of one file."""
 
 _TAGGED_KEY: Final = re.compile(
-    r"[^=]*\b(?:downlinks|places|quorum_sets|uplinks)\.[^.=]+=[^=\[{]+(?==)"
+    r"[^=]*\b(?:downlinks|places|quorum_sets|uplinks)\.[^.=]+=[^=\[{\n]+(?==)"
     r"|[^=]*\bconflicts\.[^.=]+=[^=\[{]+(?== *\[)"
 )
 """The key of a setting that contains a tag, such as `network.uplinks.zone=far`. The value of a
