@@ -193,3 +193,8 @@ def test_equal_dirichlet_has_equal_sizes_and_the_variance_of_its_distribution(al
         concentrations += list((early * (early - 1)).sum(1) / (60 * 59))
     # The probability that two rows of a Dirichlet-multinomial draw have the same class.
     assert np.mean(concentrations) == pytest.approx((alpha / 10 + 1) / (alpha + 1), rel=0.08)
+
+
+def test_a_partition_that_is_written_as_a_mapping_is_shown_its_form(scenario):
+    with pytest.raises(ScenarioError, match=r"data: \{partition: dirichlet, alpha: 0\.5\}"):
+        scenario("", partition={"kind": "dirichlet", "alpha": 0.5})

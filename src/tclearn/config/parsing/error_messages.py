@@ -110,6 +110,8 @@ def _advise_on_form(
         return "; give a size such as 5, or a share such as 2/3, which a quorum exceeds"
     if path[:2] == ("combination", "rules") and isinstance(actual, dict):
         return "; name only the rule, as in combination: {rules: [krum], declared_faulty: 2}"
+    if path[-2:] == ("data", "partition") and kind == "string_type":
+        return "; name only the partition, as in data: {partition: dirichlet, alpha: 0.5}"
     if path[0] == "hospitals" and kind == "string_type":
         return "; give a count or names. A study's 'sweep' can list several counts"
     if (
