@@ -76,8 +76,21 @@ def test_the_hospitals_rows_give_the_categories_scales_and_intercepts(frame, sta
     assert first_risks(coalition) == rates(rows)
     assert scale_of(cohort, "flag") == pytest.approx([rows.flag.mean(), rows.flag.std(ddof=0)])
     assert sum(name.startswith("diagnosis=") for name in cohort.feature_names) == 20
-    assert scale_of(cohort, "diagnosis=SECRET0")[1] == 0.4
+    assert scale_of(cohort, "diagnosis=SECRET0")[1] == scenario.data.prepare.category_deviation
     assert not scenario_warnings(scenario)
+
+
+@pytest.mark.parametrize(("case_count", "deviation"), [(60, 0.6), (250, 0.4), (1200, 0.2)])
+def test_categories_are_restrained_more_if_there_are_fewer_cases(tmp_path, case_count, deviation):
+    rng, row_count = np.random.default_rng(0), 2400
+    frame = draw_patients(row_count).assign(
+        outcome=(rng.permutation(row_count) < case_count) * 1,
+        district=[f"D{code}" for code in rng.permutation(row_count) % 120],
+    )
+    scenario = load(write_starter(tmp_path, frame))
+    assert scenario.data.prepare.category_deviation == deviation
+    # Four measurements, and 120 small categories that count a quarter each.
+    assert scenario.training.weight_decay == pytest.approx(4 * (4 + 30) / row_count, rel=0.02)
 
 
 @pytest.mark.parametrize("setting", ONLY_G)

@@ -57,10 +57,12 @@ def test_few_cases_per_column_halve_the_learning_rate(tmp_path, case_count, rate
     assert load(write_starter(tmp_path, frame)).training.learning_rate == rate
 
 
-def test_the_decay_of_a_classifier_counts_every_category_and_spares_the_intercept(tmp_path):
+def test_the_decay_of_a_classifier_counts_categories_by_variance_and_spares_the_intercept(tmp_path):
     frame = draw_patients(400, log_odds=-1).assign(stage=np.resize(["i", "ii", "iii", "iv"], 400))
-    training = load(write_starter(tmp_path, frame)).training
-    assert (training.weight_decay, training.decay_biases) == (4 * 8 / 400, False)
+    scenario = load(write_starter(tmp_path, frame))
+    variance = 1 / 4 * 3 / 4 / scenario.data.prepare.category_deviation**2
+    assert scenario.training.weight_decay == pytest.approx(4 * (4 + 4 * variance) / 400, rel=0.02)
+    assert not scenario.training.decay_biases
 
 
 @pytest.mark.parametrize(
