@@ -164,6 +164,17 @@ def test_data_check_writes_only_the_keys_that_suit_the_users_own(tmp_path, frame
     assert load(write_starter(tmp_path, frame, setting)).data.prepare.model_fields_set == keys
 
 
+@pytest.mark.parametrize(("case_count", "blames_fraction"), [(16, True), (1, False)])
+def test_a_class_that_misses_only_a_small_g_is_not_called_too_rare(
+    tmp_path, case_count, blames_fraction
+):
+    grades = ["severe"] * case_count + [*np.resize(["mild", "moderate"], ROWS - case_count)]
+    draw_patients(ROWS).assign(outcome=grades).to_csv(file := tmp_path / "t.csv", index=False)
+    check = inspect_data_file(str(file), ["data.label=outcome", "data.global_fraction=1 %"])
+    assert "'severe'" in check.obstacle
+    assert ("data.global_fraction" in check.obstacle) == blames_fraction
+
+
 def test_the_call_for_a_frame_prepares_it_as_a_file(frame):
     call = tclearn.check(frame, label="grade", site="clinic").check.first_scenario
     assert 'data.prepare={"fit": "auto"' in call

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from textwrap import indent
 from typing import Any, Final
 
@@ -110,11 +110,23 @@ def find_split_obstacle(
         parameter, sentence = error.args
         if parameter == "root_ppm":
             return f"data.root_fraction: {sentence}"
+        if parameter == "global_ppm" and _can_split_with_default_g(dataset, fractions):
+            return f"data.global_fraction: {sentence}"
         if parameter == "hospital_count" or dataset.targets is not None:
             return "There are too few patients for validation, testing and one hospital; add rows"
         column = label["column"] if isinstance(label, Mapping) else label
         return _describe_absent_class(dataset, column)
     return ""
+
+
+def _can_split_with_default_g(dataset: Dataset, fractions: Fractions) -> bool:
+    """Whether there are enough patients if G has its default size."""
+    default_ppm = DataSection().global_fraction_ppm
+    try:
+        check_rows(dataset, 1, Iid(), replace(fractions, global_ppm=default_ppm))
+    except SplitError:
+        return False
+    return True
 
 
 def _describe_absent_class(dataset: Dataset, column: str | None) -> str:
