@@ -42,7 +42,9 @@ SIGN_US = 79
 """One Ed25519 signature in the default cost profile."""
 COSTS = r"_us$|bytes$|^(messages|signatures|lost)$"
 INVARIANTS = "|".join(f"^{invariant.value}$" for invariant in Invariant)
-ABOUT_UPDATES = "^(honest|poisoned|forged|longest|shortest)_(?!accepted)|_rate$|^lowest_score$"
+ABOUT_UPDATES = (
+    "^(honest|poisoned|forged|longest|shortest)_(?!accepted)|_rate$|^lowest_score$|_poisoned$"
+)
 """The measures that depend on which of the submitted updates were poisoned."""
 UNTIMED_KINDS = {"poison", "bias", "collude", "hide", "ignore-consent"}
 """The faults whose effect does not depend on the arrival of messages."""

@@ -275,7 +275,7 @@ def test_under_the_same_kernels_a_false_baseline_is_a_finding(tmp_path):
 
     _, report = audit(edit_summary(excused, "forged", forge))
     places = {finding["expected"].split()[0] for finding in report["findings"]}
-    assert places == {"test_score.coalition", "dimensions", "row"}  # the table lacks the edit
+    assert places == {"test_score.coalition", "dimensions"}  # the intact table is not blamed
 
 
 def test_a_key_that_another_version_did_not_write_is_passed_over(tmp_path, monkeypatch):

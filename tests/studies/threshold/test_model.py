@@ -60,8 +60,9 @@ class Recording(Here):
         self.runs = []
 
     def submit(self, function, *arguments):
-        if function is run_plans:
-            tasks, seed, is_screen, _ = arguments
+        # Without portable arithmetic, the call is wrapped in a check of the worker's kernels.
+        if any(each is run_plans for each in (function, *arguments)):
+            tasks, seed, is_screen, _ = arguments[-4:]
             self.runs += [(each.placement, seed, str(each.fault), is_screen) for each in tasks]
         return super().submit(function, *arguments)
 
