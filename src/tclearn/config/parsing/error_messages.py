@@ -76,6 +76,8 @@ def list_mistakes(
             problem, hint = _not_one_of(words, actual), advise_on_word(path, actual, words, grammar)
         else:
             problem, hint = _describe_form(path, details, schemas, grammar), Advice("")
+            if words := details.get("ctx", {}).get("words", []):  # the message has its own hint
+                hint = Advice("", advise_on_word(path, actual, words, grammar).repair)
 
         # Without a name, no relation would be checked.
         lacks_name = kind == "missing" and len(path) == 1
