@@ -206,9 +206,7 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
     facts += [("time", seconds(core.time_us)), *_body_facts(entry.block, run), *_proof_facts(entry)]
     if is_decided:
         signers = list_hospitals(vote.node for vote in seal.votes) or "nobody"
-        facts.append(
-            ("certificate", f"{signers} confirmed the outcome, even if they were outvoted")
-        )
+        facts.append(("certificate", f"{signers} signed the outcome, even if they were outvoted"))
 
     where = f"{quote_word(str(entry.record.file))} at byte {entry.record.offset}"
     facts += [
