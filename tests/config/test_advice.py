@@ -21,6 +21,7 @@ from tests.support.studies import planned
 
 PLAIN = "scenario: plain\nhospitals: 7\n"
 TABLE = PLAIN + "data: {source: sites.csv, label: ill, site: site}\ntraining: {scheme: fedavg}\n"
+LOGISTIC = TABLE + "model: logistic\n"
 MASKED = PLAIN + (
     "training: {scheme: fedavg}\nproof: {norm_bound: 1}\nprotection: {aggregation: masking}\n"
 )
@@ -115,7 +116,7 @@ def test_every_line_that_the_source_spells_out_fits_some_scenario():
         settings
         for settings in advised
         if "".join(settings).islower()  # capitals stand for the user's own words
-        and all(list_refusals(text, *settings) for text in (TABLE, MASKED))
+        and all(list_refusals(text, *settings) for text in (TABLE, MASKED, LOGISTIC))
     ]
     assert refused == []
 

@@ -24,6 +24,9 @@ def combine(updates, faulty):
 def attack(update):
     return FACTOR * update
 
+def partition(labels, count, rng):
+    return [row % count for row in range(len(labels))]
+
 def lie(message):
     return message
 
@@ -58,6 +61,7 @@ def link(settings):
 SCENARIOS = {
     "data.source": {"data": {"source": "rows.csv", "label": "ill"}},
     "data.source.west": {"data": {"source": {"west": "rows.csv"}, "label": "ill"}},
+    "data.partition": {"data": {"source": "breast-cancer", "partition": "mine.py"}},
     "task": {"task": "mine.py"},
     "costs": {"costs": "costs.yaml"},
     "model.file": {"model": {"kind": "module", "file": "mine.py"}},
