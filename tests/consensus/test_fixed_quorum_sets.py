@@ -48,6 +48,7 @@ def is_split(quorums, liars):
 
 @pytest.mark.parametrize("engine", [Engine.PYTHON, Engine.SOLVER])
 @pytest.mark.parametrize("draw", [network, draw_coalition])
+@pytest.mark.campaign
 def test_the_splitting_sets_are_the_minimal_overlaps_of_two_quorums(draw, engine):
     if engine is Engine.SOLVER and missing_solvers():
         pytest.skip("the solvers are not installed")
@@ -70,6 +71,7 @@ def test_the_splitting_sets_are_the_minimal_overlaps_of_two_quorums(draw, engine
 
 
 @pytest.mark.parametrize("draw", [network, draw_coalition])
+@pytest.mark.campaign
 def test_given_liars_do_what_the_pairs_of_quorums_allow(draw):
     for seed in range(tries(40, 500)):
         sets = draw(seed)

@@ -94,6 +94,7 @@ def measure(of, cells, monkeypatch):
 
 
 @pytest.mark.parametrize("name", thinned(STUDIES, ["backdoor and flip", "faulty backdoors"]))
+@pytest.mark.campaign
 def test_a_cell_has_the_same_results_beside_another_and_in_any_order(name, monkeypatch):
     of, first, second = STUDIES[name]
     together = measure(of, {"b": second, "a": first, "none": {}}, monkeypatch)
@@ -103,6 +104,7 @@ def test_a_cell_has_the_same_results_beside_another_and_in_any_order(name, monke
     assert any(estimate.value is not None for estimate, _ in together.values())
 
 
+@pytest.mark.campaign
 def test_no_key_of_the_schema_changes_the_task_of_a_later_cell():
     cells = {"none": {}, "attack": DOOR}
     alone = [family.task for family in plan("test_score", cells).families]
