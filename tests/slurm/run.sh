@@ -92,12 +92,13 @@ cd "$top/home" || exit 2
 for file in job.sh spread.py; do
   sed -n "/^\`\`\`.* title=$file\$/,/^\`\`\`\$/{/^\`\`\`/!p}" "$checkout/docs/clusters.md" > $file
 done
+# The study must go on for seconds after its first cell, so that it can be paused in time.
 cat > mine.yaml <<END
 study: mine
 scenario: {rounds: 1, protocol: pbft}
 sweep: {hospitals: [4, 7, 10, 13]}
 question: {kind: mean, of: latency_us}
-replications: 100
+replications: 2000
 END
 cat > coalition.yaml <<END
 scenario: coalition
