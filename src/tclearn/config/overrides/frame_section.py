@@ -9,8 +9,7 @@ from tclearn.formatting.humanize import join_names
 from ..errors import sanitise_input
 from ..names.hints import suggestion
 from ..parsing.document import find
-from ..schema.data_section import DATA_SETS, DataSection
-from ..user_code.plugin_refs import is_plugin
+from ..schema.data_section import DATA_SETS, DataSection, takes_alpha
 
 FILE_KEYS: Final = ("source", "sha256", "signer", "encoding", "sheet", "decimal", "redraw")
 """The keys that only describe the replaced source, so that dropping them loses nothing."""
@@ -89,7 +88,7 @@ def _assign_roles(section: dict[str, Any], roles: Mapping[str, str]) -> None:
 def repartition(section: dict[str, Any], partition: str) -> None:
     """Set the partition, and remove the keys that only another partition allows."""
     section["partition"] = partition
-    if partition not in ("dirichlet", "quantity") and not is_plugin(partition):
+    if not takes_alpha(partition):
         section.pop("alpha", None)
     if partition != "by-site":
         section.pop("wards", None)

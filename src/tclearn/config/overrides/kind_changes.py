@@ -6,6 +6,7 @@ from typing import Final
 from ..mistakes import Path as YamlPath
 from ..parsing.grammar import JsonSchema, default_at, list_keys, list_schemas
 from ..parsing.yaml_loader import Tree
+from ..schema.data_section import ALPHA_PARTITIONS
 
 KIND_KEYS: Final = ("kind", "attack", "distribution")
 """The keys whose value decides which other keys a mapping may have."""
@@ -16,7 +17,7 @@ _TARGET_KEYS: Final = frozenset({"trigger", "called"})
 attack, because its code may do something else."""
 
 _DEPENDENT_KEYS: Final[Mapping[YamlPath, Mapping[str, tuple[str, ...]]]] = {
-    ("data", "partition"): {"alpha": ("dirichlet", "quantity", "own"), "wards": ("by-site",)},
+    ("data", "partition"): {"alpha": (*ALPHA_PARTITIONS, "own"), "wards": ("by-site",)},
     ("protocol", "name"): {"authority": ("authority",)},
     ("protocol", "rule"): {"quorum": ("quorum",), "quorum_sets": ("quorum-sets",)},
     ("protection", "aggregation"): {"openers": ("he-threshold",), "holder": ("he-single-key",)},
