@@ -48,7 +48,7 @@ class AccessLink:
         index = bisect_right(edges, ready_us)
         first_us = time_us = edges[index] if index % 2 else ready_us
         index += index % 2
-        left_us = size_bytes * MICROBITS / self._bits_per_s
+        left_us = self.duration_us(size_bytes)
         while index < len(edges) and time_us + left_us > edges[index]:
             left_us -= edges[index] - time_us
             time_us = edges[index + 1]

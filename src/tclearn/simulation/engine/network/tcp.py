@@ -79,7 +79,7 @@ class Connection:
 
         flights = []
         left = count_segments(size_bytes)
-        left_bytes = size_bytes + HEADER_BYTES * left
+        left_bytes = add_headers(size_bytes)
         while (room := self._window - self._used) < left:
             if room:
                 flight_bytes = room * (SEGMENT_BYTES + HEADER_BYTES)
