@@ -2,7 +2,6 @@
 
 from dataclasses import replace
 from functools import partial
-from inspect import Parameter, signature
 from typing import Any
 
 import numpy as np
@@ -23,7 +22,7 @@ def make_custom_partition(reference: str, alpha: float | None) -> Custom:
 def remark_on_unused_alpha(reference: str) -> str | None:
     """Return a warning if a custom partition ignores `data.alpha`. This runs the user's file."""
     function = load_plugin(reference, "partition", fresh=True)
-    if _find_alpha(function) is not None:
+    if "alpha" in function.read_signature().parameters:
         return None
     return f"'data.alpha' has no effect, because {function.name} has no parameter 'alpha'"
 
@@ -33,7 +32,7 @@ def _assign(
 ) -> Labels:
     # A new copy of the module has kept nothing from earlier calls, which an audit could not repeat.
     function = load_plugin(reference, "partition", fresh=True)
-    parameter = _find_alpha(function)
+    parameter = function.read_signature().parameters.get("alpha")
     if alpha is None and parameter is not None and parameter.default is parameter.empty:
         function.fail(f"{function.name} has a parameter 'alpha'; set data.alpha")
     keywords = {} if alpha is None or parameter is None else {"alpha": alpha}
@@ -41,16 +40,6 @@ def _assign(
     with seeded_for_code(int(rng.integers(2**63))):
         result = bound(labels, count, rng)
     return _read_hospitals(function, result, len(labels), count)
-
-
-def _find_alpha(function: Plugin) -> Parameter | None:
-    """The parameter `alpha` of a user's function, if it has one."""
-    if not callable(function.made):
-        function.fail(f"{function.name} is not a function")
-    try:
-        return signature(function.made).parameters.get("alpha")
-    except ValueError:  # compiled functions have no signature
-        return None
 
 
 def _read_hospitals(function: Plugin, result: Any, patient_count: int, count: int) -> Labels:

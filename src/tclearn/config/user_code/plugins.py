@@ -8,6 +8,7 @@ the files of its folder (`plugin_siblings`). Errors are reported with their line
 
 import ast
 import builtins
+import inspect
 import re
 import sys
 import threading
@@ -111,6 +112,19 @@ class Plugin:
     def place(self) -> str:
         """The file name and line number of the definition."""
         return f"{Path(self.file).name}:{self.line}"
+
+    def read_signature(self) -> inspect.Signature:
+        """Return the signature; it is empty for a compiled function, which does not state one.
+
+        Raises:
+            PluginError: The object cannot be called.
+        """
+        if not callable(self.made):
+            self.fail(f"{self.name} is not a function")
+        try:
+            return inspect.signature(self.made)
+        except ValueError:
+            return inspect.Signature()
 
     def place_of(self, error: BaseException) -> str:
         """The line of the user's files that raised an error, or else the line of the definition."""

@@ -57,19 +57,15 @@ class _AttackPlugin:
 
     def list_settings(self, offered: Collection[str]) -> frozenset[str]:
         """The parameters that a fault's `arguments` may set."""
-        return list_keywords(self._signature, offered, self.positional_count) - {"public"}
+        signature = self.function.read_signature()
+        return list_keywords(signature, offered, self.positional_count) - {"public"}
 
     @property
-    def _signature(self) -> inspect.Signature:
-        if not callable(self.function.made):
-            self.function.fail(f"{self.function.name} is not a function")
-        try:
-            return inspect.signature(self.function.made)
-        except ValueError:  # compiled functions have none
-            return inspect.Signature()
+    def _takes_public(self) -> bool:
+        return "public" in list(self.function.read_signature().parameters)[2:]
 
     def _call(self, *positional: Any, **keywords: Any) -> Any:
-        if self.public is not None and "public" in list(self._signature.parameters)[2:]:
+        if self.public is not None and self._takes_public:
             keywords["public"] = self.public
         bound = partial(self.function.made, **dict(self.arguments), **keywords)
         return replace(self.function, made=bound)(*positional)
@@ -144,7 +140,7 @@ class _CollusionPlugin(_AttackPlugin):
     @property
     def _takes_chance(self) -> bool:
         """Whether the function asks for a generator; a `chance` with a default is a setting."""
-        signature = self._signature
+        signature = self.function.read_signature()
         return (
             "chance" in list_keywords(signature, ())
             and signature.parameters["chance"].default is inspect.Parameter.empty
