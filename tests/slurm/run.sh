@@ -11,7 +11,7 @@ export PATH=$venv/bin:$PATH:/usr/sbin:/sbin
 
 if [ $$ != 1 ]; then
   skip() { echo "skipped: $1"; exit 0; }
-  for program in slurmctld slurmd sbatch munged mungekey ip pgrep unshare; do
+  for program in slurmctld slurmd sbatch munged mungekey ip pgrep setpriv unshare; do
     command -v $program > /dev/null ||
       skip "$program is missing; on Debian: apt-get install slurm-wlm munge iproute2 procps"
   done
@@ -27,7 +27,8 @@ if [ $$ != 1 ]; then
       dask-jobqueue==0.9.0 || exit 2
     export PYTHONPATH=$top/python${PYTHONPATH:+:$PYTHONPATH}
   fi
-  "${namespaces[@]}" bash "$0" "$venv" "$top"
+  # A waiting unshare ignores SIGTERM, so the kernel must kill it if this shell is ended.
+  setpriv --pdeathsig KILL "${namespaces[@]}" bash "$0" "$venv" "$top"
   exit
 fi
 
