@@ -159,6 +159,16 @@ def test_the_audit_finds_a_false_count_in_the_model_of_a_second_leader(exposed):
     assert audited(exposed, late) == {"BAD_TOTAL"}
 
 
+def test_the_audit_forgets_a_collection_that_no_model_can_follow(exposed):
+    genesis, *blocks = exposed.blocks("hospital-1")
+    store = BlobStore(exposed.folder / "blobs")
+    audit = ProofAudit(store, Counters(), lambda *finding: pytest.fail(str(finding)))
+    for block in blocks[:6]:  # the blocks 2 and 6 are collections
+        audit.see(block, genesis)
+    assert core_hash(blocks[1].core) not in audit._collected
+    assert core_hash(blocks[5].core) in audit._collected
+
+
 @pytest.mark.parametrize("aggregation", ["clear", "masking"])
 def test_hospitals_refuse_a_false_count(aggregation, tmp_path, monkeypatch):
     monkeypatch.setattr(
