@@ -41,6 +41,11 @@ def run_small(folder, more, *flags):
     return tclearn("run", "small.yaml", "--out", "r", *flags, cwd=folder).stdout
 
 
+def test_an_unfinished_run_says_that_it_has_no_anchor(tmp_path):
+    assert "anchor" in read_answers(run_small(tmp_path, "time_limit: 50 ms\n"))
+    assert not list(tmp_path.rglob("*.anchor.json"))
+
+
 def test_the_demo_fits_one_screen_and_names_its_attacker(demo):
     folder, text = demo
     assert text.startswith("quickstart: 5 hospitals, consensus by SCP (a quorum is 4 of 5)\n")
