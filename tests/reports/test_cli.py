@@ -69,8 +69,9 @@ def test_no_report_is_green_over_a_ledger_that_is_not_valid(copied: Path) -> Non
     assert (verdict.state, verdict.label) == ("unsure", "Audit: INCOMPLETE · As expected")
     segment = copied / "ledger" / "hospital-2" / "00000000.seg"
     segment.write_bytes(segment.read_bytes()[:-9] + b"x" * 9)
-    verdict = run_page(load_run(copied)).verdict
-    assert (verdict.state, verdict.label) == ("bad", "Audit: INVALID · As expected")
+    page = run_page(load_run(copied))
+    assert (page.verdict.state, page.verdict.label) == ("bad", "Audit: INVALID · As expected")
+    assert "audit" in [section.key for section in page.sections if not section.is_folded]
 
 
 def test_a_report_is_written_anew_and_nothing_else_is_overwritten(

@@ -21,6 +21,7 @@ signature: Ed25519
 training: {scheme: fedavg, baselines: none}
 faults: [{kind: poison, hospital: 5, attack: sign-flip, factor: 50, from_round: 2}]
 """
+LEGEND = "Left out"
 
 
 def read_labels(picture):
@@ -45,9 +46,26 @@ def test_the_marked_updates_are_those_that_the_run_lists_as_dropped(tmp_path, de
     assert (2, "hospital-5") in dropped
 
     page = run_page(run)
-    labels = read_labels(draw_chain(page.picture, page.annotations))
+    picture = draw_chain(page.picture, page.annotations)
+    labels = read_labels(picture)
     assert labels == dict.fromkeys(dropped, "left out" if is_in_block else "left out*")
+    assert LEGEND in str(picture)
 
     # A shared copy has only the blocks.
     without_tables = draw_chain(page.picture, replace(page.annotations, left_out={}))
     assert read_labels(without_tables) == (labels if is_in_block else {})
+    assert (LEGEND in str(without_tables)) == is_in_block
+
+
+def test_a_refused_update_is_marked_although_its_block_has_no_model(tmp_path):
+    forger = "faults=[{kind: poison, hospital: 1, attack: scaling, factor: 50, forges: true}]"
+    settings = [forger, "proof.norm_bound=0.05", "training.scheme=sequential", "rounds=1"]
+    page = run_page(tclearn.run(SCENARIO, tmp_path / "run", settings=settings, workers=1))
+    labels = read_labels(draw_chain(page.picture, page.annotations))
+    assert labels == {(1, "hospital-1"): "left out*"}
+
+
+def test_the_updates_that_a_leader_hides_are_marked(tmp_path):
+    settings = ["faults=[{kind: hide, hospital: 1}]", "rounds=1"]
+    page = run_page(tclearn.run(SCENARIO, tmp_path / "run", settings=settings, workers=1))
+    assert page.annotations.left_out == {1: {f"hospital-{number}" for number in (2, 3, 4, 5)}}
