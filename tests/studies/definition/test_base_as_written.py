@@ -336,6 +336,32 @@ def test_last_is_not_taken_for_a_hospital_that_is_last_only_until_the_hospitals_
         assert cell.network.uplinks_bits_per_s == by_hand.network.uplinks_bits_per_s
 
 
+@pytest.mark.parametrize(
+    ("scenario", "written", "changed", "later", "slow", "fast"),
+    [
+        ({"hospitals": list("abcd")}, "1", "a", ["hospitals=[b, a, c, d]"], "b", "a"),
+        ({"hospitals": list("abcd")}, "a", "1", ["hospitals=[b, a, c, d]"], "a", "b"),
+        (BASES["trust"], "last-1", "4", [], "c", "d"),
+        (BASES["sites"], "last-1", "4", ["data.source=fewer.csv"], "site-2", "site-3"),
+    ],
+)
+def test_a_position_counts_among_the_final_hospitals(scenario, written, changed, later, slow, fast):
+    path = write("run.yaml", scenario | {"network": {"uplinks": {written: "1 Mbit/s"}}})
+    cell = load(path, [f"network.uplinks.{changed}=9 Mbit/s", *later])
+    assert resolve_scenario(cell)["network"]["uplinks"] == {slow: "1 Mbit/s", fast: "9 Mbit/s"}
+
+
+@pytest.mark.parametrize(
+    ("base", "name", "sweep"),
+    [({"hospitals": 3}, "hospital-3", {"hospitals": [5]}), (BASES["sites"], "site-2", {})],
+)
+def test_a_study_changes_by_name_the_entry_that_its_base_has_by_number(base, name, sweep):
+    write("base.yaml", base | {"network": {"uplinks": {"3": "1 Mbit/s"}}})
+    keys = {"sweep": {f"network.uplinks.{name}": ["9 Mbit/s"], **sweep}}
+    for cell in plan_cell(keys), plan_cell(keys, stored=True):
+        assert resolve_scenario(cell)["network"]["uplinks"] == {name: "9 Mbit/s"}
+
+
 def test_last_in_a_study_follows_the_cell_although_the_base_has_an_entry_for_its_own_last():
     write("base.yaml", {"hospitals": 3, "network": {"uplinks": {"last": "1 Mbit/s"}}})
     keys = {"scenario": {"network.uplinks.last": "9 Mbit/s"}, "sweep": {"hospitals": [5]}}

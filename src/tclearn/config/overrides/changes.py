@@ -18,11 +18,12 @@ from ..overrides.kind_changes import (
     find_stale_keys,
     find_unfit_keys,
 )
-from ..parsing.document import Assignment, Document, refuse_all
+from ..parsing.document import Assignment, Document, find, refuse_all
 from ..parsing.grammar import JsonSchema, default_at
-from ..parsing.selectors import find_hospital_key
+from ..parsing.selectors import find_hospital_key, read_hospitals
 from ..parsing.spelling import spell_choice, spell_out
 from ..parsing.yaml_loader import DEPTH_MAX, Tree, advise_on_null, dotted, read_yaml
+from ..scenario import BY_SITE
 from ..schema.data_section import find_source_keys
 from ..schema.fields import describe_value
 from ..schema.removal import NONE
@@ -151,8 +152,7 @@ class Setter:
         while True:
             step, rest = self._split_first_step(container, path, rest)
             if isinstance(container, dict):
-                knows_last = "hospitals" not in self._document.changing_keys
-                step = find_hospital_key(*self._in_scenario(path), step, knows_last=knows_last)
+                step = self._find_key(path, step)
                 rest = fit_steps(dotted((*path, step)), container.get(step), rest)
             if not rest:
                 break
@@ -205,11 +205,17 @@ class Setter:
         self._document.overrides[path] = self._place
         self._document.overrides.update(places)
 
-    def _in_scenario(self, path: YamlPath) -> tuple[Tree, YamlPath]:
-        """Return the scenario that a path leads into, and the path within it."""
+    def _find_key(self, path: YamlPath, key: str) -> str:
+        """Return `key` as the mapping at a path spells it, if that is keyed by hospitals."""
+        scenario: Tree = self._document.tree
         if path[:1] == ("scenario",):  # in a study
-            return self._document.tree["scenario"], path[1:]
-        return self._document.tree, path
+            scenario, path = self._document.tree["scenario"], path[1:]
+        # Unless they are written and stay, only the final check knows the hospitals.
+        written = find(scenario, ("hospitals",))
+        are_known = (
+            written not in (None, BY_SITE) and "hospitals" not in self._document.changing_keys
+        )
+        return find_hospital_key(scenario, path, key, read_hospitals(written) if are_known else ())
 
     def _expand(self, section: dict[str, Tree], path: YamlPath, change: dict[str, Tree]) -> None:
         """Write out a short form of which a part is about to change."""

@@ -134,30 +134,26 @@ def resolve_positions(
     _rename_selectors(document, name)
 
 
-def find_hospital_key(scenario: Tree, path: YamlPath, key: str, *, knows_last: bool) -> str:
+def find_hospital_key(scenario: Tree, path: YamlPath, key: str, hospitals: Sequence[str]) -> str:
     """Return the key under which the mapping at a path already has the hospital that `key` selects.
 
     If the mapping has no such entry, or is not keyed by hospitals, this is `key` itself.
 
     Args:
-        knows_last: Whether `last` and `last-N` may be taken for the hospitals that they select now.
+        hospitals: Empty if they are not yet known. A number or `last` then matches only itself.
     """
     if not _is_keyed(path) or key in (entries := at(scenario, path)):
         return key
-    for written in entries:
-        is_certain = knows_last or not (is_from_end(written) or is_from_end(key))
-        if is_certain and _are_same(scenario, written, key):
-            return str(written)
-    return key
+    return next((written for written in entries if _are_same(written, key, hospitals)), key)
 
 
-def find_tag_key(scenario: Tree, path: YamlPath, key: str) -> str | None:
+def find_tag_key(scenario: Tree, path: YamlPath, key: str, hospitals: Sequence[str]) -> str | None:
     """Return the tag whose entry in the mapping at a path applies to the hospital `key`, if any."""
     entries = at(scenario, path)
-    if find_hospital_key(scenario, path, key, knows_last=True) in entries:
+    if find_hospital_key(scenario, path, key, hospitals) in entries:
         return None
     for tag, members in _group_by_tag(find(scenario, ("tags",))).items():
-        if tag in entries and any(_are_same(scenario, member, key) for member in members):
+        if tag in entries and any(_are_same(member, key, hospitals) for member in members):
             return tag
     return None
 
@@ -171,14 +167,14 @@ def _is_keyed(path: YamlPath) -> bool:
     return ".".join("*" if isinstance(step, int) else step for step in path) in _KEYED
 
 
-def _are_same(scenario: Tree, selector: str, other: str) -> bool:
+def _are_same(selector: str, other: str, hospitals: Sequence[str]) -> bool:
     """Whether two selectors mean the same hospital of a scenario that is not yet checked."""
-    hospitals = read_hospitals(find(scenario, ("hospitals",)))
 
     def name(text: str) -> Any:
         if hospitals:
             return select_hospital(text, hospitals)
-        return text if _SIGN in text else hospital_name(text) or text  # by site
+        is_name = _SIGN not in text and not _NUMBER.fullmatch(text) and not is_from_end(text)
+        return (is_name and hospital_name(text)) or text
 
     return bool(name(selector) == name(other))
 

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from copy import deepcopy
 from typing import Any, Final, TypeAlias
 
+from tclearn.config.mistakes import Path as YamlPath
 from tclearn.config.parsing.document import Document, find
 from tclearn.config.parsing.selectors import (
     find_keyed_mappings,
@@ -40,11 +41,13 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
         if value != BY_SITE
     ]
 
-    # `last` stays with its hospital. So does a number, if the study moves that hospital.
-    moved = {name for names in lists for name in names if _is_moved(name, names, hospitals)}
-    resolve_positions(
-        base, hospitals, lambda position, name: is_from_end(position) or name in moved
-    )
+    # `last` stays with its hospital. So does a number, if the study moves that hospital, or
+    # changes its entry in a mapping by name.
+    kept = {name for names in lists for name in names if _is_moved(name, names, hospitals)}
+    for path, _ in find_keyed_mappings(base):
+        keys = [key for key, _ in _list_entries(settings, path) if not key.isdigit()]
+        kept.update(select_hospital(key, hospitals) for key in keys if not is_from_end(key))
+    resolve_positions(base, hospitals, lambda position, name: is_from_end(position) or name in kept)
 
     # A list of the base's sites is still partitioned by site, unlike other hospitals.
     data = base.tree.get("data")
@@ -64,13 +67,10 @@ def _copy_tag_entries(base: Document, hospitals: Sequence[str], settings: Settin
     All cells get the copy, so there is none if the study also changes the tag or its entry.
     """
     for path, entries in find_keyed_mappings(base):
-        values = _list_values(settings, *map(str, path))
-        changes = [
-            change for value in values if isinstance(value, dict) for change in value.items()
-        ]
+        changes = _list_entries(settings, path)
         changed_keys = {key for key, _ in changes}
         for key in (key for key, value in changes if isinstance(value, dict)):
-            tag = find_tag_key(base.tree, path, key)
+            tag = find_tag_key(base.tree, path, key, hospitals)
             if tag is None or tag in changed_keys:
                 continue
             if not _list_values(settings, "tags", *tag.split("=", 1)):
@@ -91,6 +91,12 @@ def _has_other_owners(settings: Settings, hospitals: Sequence[str]) -> bool:
             if owners - set(hospitals) or (owners and not is_edit and owners != set(hospitals)):
                 return True
     return False
+
+
+def _list_entries(settings: Settings, path: YamlPath) -> list[tuple[str, Any]]:
+    """The keys that settings change in the mapping at a path, each with its value."""
+    values = _list_values(settings, *map(str, path))
+    return [entry for value in values if isinstance(value, dict) for entry in value.items()]
 
 
 def _list_values(settings: Settings, *path: str) -> list[Any]:
