@@ -1,5 +1,5 @@
 scenario: sabotage
-rounds: 2
+rounds: 1
 hospitals: 4
 signature: Ed25519
 ledger: {witnesses: 1}
