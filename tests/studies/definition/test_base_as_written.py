@@ -394,3 +394,16 @@ def test_a_tag_in_a_value_of_several_lines_is_no_part_of_the_key():
     setting = "quorum_sets.default=threshold: 2\nvalidators:\n- zone=far"
     sets = load(write("run.yaml", TAGGED), [setting]).protocol.quorum_sets
     assert list(sets["default"].validators) == ["hospital-1", "hospital-2"]
+
+
+@pytest.mark.parametrize("stored", [False, True])
+def test_hospitals_that_are_spelt_as_sites_keep_their_names_under_another_partition(stored):
+    data = {"source": "renamed.csv", "label": "ill", "site": "site", "partition": "by-site"}
+    fault = {"kind": "silence", "hospital": "St. W"}
+    table = Path("renamed.csv")
+    table.write_text(table.read_text("utf-8").replace("\nw,", "\nSt. W,"), "utf-8")
+    write("base.yaml", {"hospitals": ["St. W", *"vxyz"], "data": data, "faults": [fault]})
+    cell = plan_cell({"sweep": {"data.partition": ["iid", "by-site"]}}, stored=stored)
+    assert cell.data.partition == "iid"
+    assert list(cell.hospitals) == ["st-w", *"vxyz"]
+    assert cell.faults[0].hospital == "st-w"

@@ -54,6 +54,10 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
     if is_by_site and lists and isinstance(data, dict) and set().union(*lists) <= set(hospitals):
         data.setdefault("partition", BY_SITE)
 
+    # Only a partition by site allows a site's own spelling, such as "St. Mary", as a name.
+    if isinstance(base.tree.get("hospitals"), list):
+        base.tree["hospitals"] = list(hospitals)
+
     # The owners of the quorum sets stay the hospitals of a cell that has a default set, or none.
     if not _has_other_owners(settings, hospitals):
         imply_hospitals(base)
