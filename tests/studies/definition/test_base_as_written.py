@@ -9,10 +9,13 @@ import warnings
 from copy import deepcopy
 from pathlib import Path
 
+import pandas as pd
 import pytest
 import yaml
 
+from tclearn.api.study_frame import plan_on_frame
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
+from tclearn.config.parsing.document import read_document
 from tclearn.errors import Error
 from tclearn.loading.scenario import load, resolve_scenario
 from tclearn.studies.definition.effective import resolve_plan
@@ -360,6 +363,53 @@ def test_a_study_changes_by_name_the_entry_that_its_base_has_by_number(base, nam
     keys = {"sweep": {f"network.uplinks.{name}": ["9 Mbit/s"], **sweep}}
     for cell in plan_cell(keys), plan_cell(keys, stored=True):
         assert resolve_scenario(cell)["network"]["uplinks"] == {name: "9 Mbit/s"}
+
+
+@pytest.mark.parametrize(("written", "changed"), [("site-1", "-1"), ("site-0", "0")])
+def test_a_number_that_is_no_position_does_not_change_the_entry_of_a_site(written, changed):
+    path = write("run.yaml", BASES["sites"] | {"network": {"uplinks": {written: "1 Mbit/s"}}})
+    with pytest.raises(ScenarioError, match=f"'{changed}'"):
+        load(path, [f"network.uplinks.{changed}=9 Mbit/s"])
+
+
+def test_a_position_counts_among_the_sites_of_a_data_frame():
+    hospitals = [f"site-{site}" for site in "10234"]
+    scenario = {"hospitals": hospitals, "network": {"uplinks": {"1": "1 Mbit/s"}}}
+    study = {"study": "s", "scenario": scenario, "question": {"of": "final_score"}}
+    plan = plan_on_frame(
+        read_document(json.dumps(study), "study.yaml", "study", Path()),
+        ["network.uplinks.site-1=9 Mbit/s"],
+        pd.read_csv("table.csv"),
+        {"label": "ill", "site": "site"},
+        Path("results"),
+    )
+    uplinks = resolve_scenario(plan.families[0].task.scenario)["network"]["uplinks"]
+    assert uplinks == {"site-0": "1 Mbit/s", "site-1": "9 Mbit/s"}
+
+
+def test_a_stored_study_has_its_defaults_although_a_later_axis_moves_a_hospital():
+    own = {"threshold": 3, "validators": list("abcd")}
+    write("base.yaml", {"hospitals": list("abcd")})
+    scenario = {"quorum_sets": dict.fromkeys(["1", "c", "d"], own)}
+    sweep = {"quorum_sets.a": [own], "hospitals": [list("bacd")]}
+    stored = resolve_plan(planned(json.dumps(STUDY | {"scenario": scenario, "sweep": sweep})))
+    assert stored["scenario"]["data"]["semantics"] == load("base.yaml").data.semantics
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "rate"),
+    [
+        ("network.uplinks.site-1", "9 Mbit/s", "9 Mbit/s"),
+        ("hospitals", [*"vxyz", "site-1"], "1 Mbit/s"),
+    ],
+)
+def test_a_study_may_name_a_hospital_that_its_base_spells_in_another_script(key, value, rate):
+    site, table = "Αθήνα", Path("renamed.csv")
+    table.write_text(table.read_text("utf-8").replace("\nw,", f"\n{site},"), "utf-8")
+    base = edit(BASES["sites"], "data.source", "renamed.csv")
+    write("base.yaml", base | {"network": {"uplinks": {site: "1 Mbit/s"}}})
+    for cell in plan_on_each_route(key, value):
+        assert resolve_scenario(cell)["network"]["uplinks"] == {"site-1": rate}
 
 
 def test_last_in_a_study_follows_the_cell_although_the_base_has_an_entry_for_its_own_last():

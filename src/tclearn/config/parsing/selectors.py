@@ -127,6 +127,8 @@ def resolve_positions(
     """
 
     def name(selector: Any) -> Any:
+        if isinstance(selector, str) and (site := document.sites.get(selector)):
+            return site if stays(selector, site) else selector
         position = str(selector).partition("/")[0]
         is_kept = stays(position, select_hospital(position, hospitals))
         return select_hospital(selector, hospitals) if is_kept else selector
@@ -173,7 +175,7 @@ def _are_same(selector: str, other: str, hospitals: Sequence[str]) -> bool:
     def name(text: str) -> Any:
         if hospitals:
             return select_hospital(text, hospitals)
-        is_name = _SIGN not in text and not _NUMBER.fullmatch(text) and not is_from_end(text)
+        is_name = _SIGN not in text and not text.lstrip("-").isdigit() and not is_from_end(text)
         return (is_name and hospital_name(text)) or text
 
     return bool(name(selector) == name(other))

@@ -47,11 +47,19 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
     for path, _ in find_keyed_mappings(base):
         keys = [key for key, _ in _list_entries(settings, path) if not key.isdigit()]
         kept.update(select_hospital(key, hospitals) for key in keys if not is_from_end(key))
-    resolve_positions(base, hospitals, lambda position, name: is_from_end(position) or name in kept)
+
+    # Without `by-site`, a cell cannot tell which hospital a site such as "Αθήνα" is.
+    listed = set().union(*lists)
+    listed_sites = {site for site, name in base.sites.items() if name in listed}
+    resolve_positions(
+        base,
+        hospitals,
+        lambda selector, name: is_from_end(selector) or name in kept or selector in listed_sites,
+    )
 
     # A list of the base's sites is still partitioned by site, unlike other hospitals.
     data = base.tree.get("data")
-    if is_by_site and lists and isinstance(data, dict) and set().union(*lists) <= set(hospitals):
+    if is_by_site and lists and isinstance(data, dict) and listed <= set(hospitals):
         data.setdefault("partition", BY_SITE)
 
     # Only a partition by site allows a site's own spelling, such as "St. Mary", as a name.
