@@ -412,6 +412,18 @@ def test_a_study_may_name_a_hospital_that_its_base_spells_in_another_script(key,
         assert resolve_scenario(cell)["network"]["uplinks"] == {"site-1": rate}
 
 
+def test_a_study_spells_a_site_as_its_base_does_only_while_a_cell_has_that_site():
+    table = Path("renamed.csv").read_text("utf-8")
+    for name, site in ("athens", "Αθήνα"), ("sofia", "София"):
+        Path(f"{name}.csv").write_text(table.replace("\nw,", f"\n{site},"), "utf-8")
+    write("base.yaml", edit(BASES["sites"], "data.source", "athens.csv"))
+    keys = {"scenario": {"network.uplinks.Αθήνα": "9 Mbit/s"}}
+    listed = plan_cell(keys | {"sweep": {"hospitals": [["site-1", *"vxyz"]]}})
+    assert resolve_scenario(listed)["network"]["uplinks"] == {"site-1": "9 Mbit/s"}
+    with pytest.raises(ScenarioError, match="Αθήνα"):
+        plan_cell(keys | {"sweep": {"data.source": ["sofia.csv"]}})
+
+
 def test_last_in_a_study_follows_the_cell_although_the_base_has_an_entry_for_its_own_last():
     write("base.yaml", {"hospitals": 3, "network": {"uplinks": {"last": "1 Mbit/s"}}})
     keys = {"scenario": {"network.uplinks.last": "9 Mbit/s"}, "sweep": {"hospitals": [5]}}

@@ -41,25 +41,11 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
         if value != BY_SITE
     ]
 
-    # `last` stays with its hospital. So does a number, if the study moves that hospital, or
-    # changes its entry in a mapping by name.
-    kept = {name for names in lists for name in names if _is_moved(name, names, hospitals)}
-    for path, _ in find_keyed_mappings(base):
-        keys = [key for key, _ in _list_entries(settings, path) if not key.isdigit()]
-        kept.update(select_hospital(key, hospitals) for key in keys if not is_from_end(key))
-
-    # Without `by-site`, a cell cannot tell which hospital a site such as "Αθήνα" is.
-    listed = set().union(*lists)
-    listed_sites = {site for site, name in base.sites.items() if name in listed}
-    resolve_positions(
-        base,
-        hospitals,
-        lambda selector, name: is_from_end(selector) or name in kept or selector in listed_sites,
-    )
+    _resolve_selectors(base, hospitals, settings, lists)
 
     # A list of the base's sites is still partitioned by site, unlike other hospitals.
     data = base.tree.get("data")
-    if is_by_site and lists and isinstance(data, dict) and listed <= set(hospitals):
+    if is_by_site and lists and isinstance(data, dict) and set().union(*lists) <= set(hospitals):
         data.setdefault("partition", BY_SITE)
 
     # Only a partition by site allows a site's own spelling, such as "St. Mary", as a name.
@@ -71,6 +57,31 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
         imply_hospitals(base)
 
     _copy_tag_entries(base, hospitals, settings)
+
+
+def _resolve_selectors(
+    base: Document, hospitals: Sequence[str], settings: Settings, lists: Sequence[Sequence[str]]
+) -> None:
+    """Replace with names the selectors that a cell would take for another hospital, or for none.
+
+    Args:
+        lists: Each list of hospitals that the study sets.
+    """
+    # `last` stays with its hospital. So does a number, if the study moves that hospital, or
+    # changes its entry in a mapping by name.
+    kept = {name for names in lists for name in names if _is_moved(name, names, hospitals)}
+    for path, _ in find_keyed_mappings(base):
+        keys = [key for key, _ in _list_entries(settings, path) if not key.isdigit()]
+        kept.update(select_hospital(key, hospitals) for key in keys if not is_from_end(key))
+
+    # Without `by-site`, a stored study cannot tell which hospital a site such as "Αθήνα" is.
+    listed = set().union(*lists)
+    listed_sites = {site for site, name in base.sites.items() if name in listed}
+    resolve_positions(
+        base,
+        hospitals,
+        lambda selector, name: is_from_end(selector) or name in kept or selector in listed_sites,
+    )
 
 
 def _copy_tag_entries(base: Document, hospitals: Sequence[str], settings: Settings) -> None:
