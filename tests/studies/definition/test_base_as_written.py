@@ -240,6 +240,22 @@ def test_a_list_of_the_sites_of_a_base_is_still_partitioned_by_site():
 
 
 @pytest.mark.parametrize(
+    ("change", "hospitals", "partition"),
+    [
+        ({"data.global": {"site": "z"}}, list("yxwv"), "by-site"),
+        ({"data.merge": {"v": ["v", "z"]}}, list("yxwv"), "by-site"),
+        ({"data.merge.North": ["v", "z"]}, [*"yxw", "north"], "by-site"),
+        ({"data.wards": 2}, [f"{site}-{ward}" for site in "zyxwv" for ward in "12"], "by-site"),
+        ({"data.global": {"site": "z"}}, 4, "iid"),
+    ],
+)
+def test_a_list_of_regrouped_sites_is_still_partitioned_by_site(change, hospitals, partition):
+    write("base.yaml", edit(BASES["sites"], "data.source", "renamed.csv"))
+    cell = plan_cell({"scenario": change, "sweep": {"hospitals": [hospitals]}})
+    assert cell.data.partition == partition
+
+
+@pytest.mark.parametrize(
     ("key", "value"),
     [
         ("protocol", {"name": "pbft", "quorum_sets": {}}),
