@@ -70,7 +70,7 @@ tags:
 trust:
   protocol.quorum_sets.e: [{threshold: 1, validators: [a]}]
 sites:
-  hospitals: [3, [a, b, c]]
+  hospitals: [3]
   data.source: [fewer.csv, renamed.csv]
   data.test: [{site: 0}]
   data.global: [{site: 0}]
@@ -246,10 +246,13 @@ def test_a_list_of_the_sites_of_a_base_is_still_partitioned_by_site():
         ({"data.merge": {"v": ["v", "z"]}}, list("yxwv"), "by-site"),
         ({"data.merge.North": ["v", "z"]}, [*"yxw", "north"], "by-site"),
         ({"data.wards": 2}, [f"{site}-{ward}" for site in "zyxwv" for ward in "12"], "by-site"),
+        ({"data.source": "fewer.csv"}, [f"site-{site}" for site in "3210"], "by-site"),
+        ({}, list("abcde"), "by-site"),
+        ({"data.partition": "iid"}, list("abc"), "iid"),
         ({"data.global": {"site": "z"}}, 4, "iid"),
     ],
 )
-def test_a_list_of_regrouped_sites_is_still_partitioned_by_site(change, hospitals, partition):
+def test_a_list_of_other_sites_or_names_is_still_partitioned_by_site(change, hospitals, partition):
     write("base.yaml", edit(BASES["sites"], "data.source", "renamed.csv"))
     cell = plan_cell({"scenario": change, "sweep": {"hospitals": [hospitals]}})
     assert cell.data.partition == partition

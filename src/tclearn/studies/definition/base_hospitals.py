@@ -9,7 +9,6 @@ from copy import deepcopy
 from typing import Any, Final, TypeAlias
 
 from tclearn.config.mistakes import Path as YamlPath
-from tclearn.config.names.site_names import hospital_name
 from tclearn.config.parsing.document import Document, find
 from tclearn.config.parsing.selectors import (
     find_keyed_mappings,
@@ -34,15 +33,15 @@ _REGROUPING_KEYS: Final = ("global", "merge", "wards")
 def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings) -> None:
     """Write into a valid base with these hospitals what must outlast a study's settings."""
     is_by_site = base.tree.get("hospitals") == BY_SITE
+    changed = [value for value in _list_values(settings, "hospitals") if value != BY_SITE]
     lists = [
-        [select_hospital(name, hospitals) for name in read_hospitals(value)]
-        for value in _list_values(settings, "hospitals")
-        if value != BY_SITE
+        [select_hospital(name, hospitals) for name in read_hospitals(each)] for each in changed
     ]
 
-    # A list of the base's sites is still partitioned by site, unlike other hospitals.
+    # A list reorders or renames the sites, whereas a number of hospitals mixes their patients.
     data = base.tree.get("data")
-    if is_by_site and lists and isinstance(data, dict) and _are_sites(lists, hospitals, settings):
+    has_number = any(isinstance(value, int) for value in changed)
+    if is_by_site and lists and not has_number and isinstance(data, dict):
         data.setdefault("partition", BY_SITE)
 
     if is_by_site and any(_list_values(settings, "data", key) for key in _REGROUPING_KEYS):
@@ -100,20 +99,6 @@ def _copy_tag_entries(base: Document, hospitals: Sequence[str], settings: Settin
                 continue
             if not _list_values(settings, "tags", *tag.split("=", 1)):
                 entries[select_hospital(key, hospitals)] = deepcopy(entries[tag])
-
-
-def _are_sites(
-    lists: Sequence[Sequence[str]], hospitals: Sequence[str], settings: Settings
-) -> bool:
-    """Whether the lists name only sites of the base, or the merged sites and wards of a study."""
-    merged = [hospital_name(name) for name, _ in _list_entries(settings, ("data", "merge"))]
-    sites = {*hospitals, *merged}
-    has_wards = bool(_list_values(settings, "data", "wards"))
-    return all(
-        name in sites or (has_wards and name.rpartition("-")[0] in sites)
-        for names in lists
-        for name in names
-    )
 
 
 def _is_moved(name: str, names: Sequence[str], hospitals: Sequence[str]) -> bool:
