@@ -216,9 +216,9 @@ def test_a_small_coalition_says_that_it_has_no_groups(tmp_path):
 @pytest.mark.campaign
 @pytest.mark.skipif(not CAMPAIGN, reason="ten masked rounds of eight hospitals")
 def test_groups_find_a_poisoner_that_knows_the_direction_rule(tmp_path):
-    done = run(
-        tmp_path, SEARCHING, hospitals=8, rounds=10, faults=[NOISE], proof={"norm_bound": 200}
-    )
+    # With the default of 3 %, four unlucky rows of the shared set can reject an honest group.
+    settings = {"proof": {"norm_bound": 200}, "validation": {"epsilon_global": "5 %"}}
+    done = run(tmp_path, SEARCHING, hospitals=8, rounds=10, faults=[NOISE], **settings)
     assert search_result(done.outcome.defences).suspended.keys() == {"hospital-2"}
     assert {len(row.authors) for row in done.outcome.rounds} == {0, 4, 7, 8}
     assert done.types[-2] == "accepted"
