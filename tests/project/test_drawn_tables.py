@@ -10,6 +10,8 @@ pytestmark = [
     pytest.mark.slow,
     # The reference's search tries penalties that are too weak for its solver.
     pytest.mark.filterwarnings("ignore::sklearn.exceptions.ConvergenceWarning"),
+    # The fresh rows have rare categories that the table lacks.
+    pytest.mark.filterwarnings("ignore:.*unknown to the model:UserWarning"),
 ]
 
 PAST_FAILURES = {

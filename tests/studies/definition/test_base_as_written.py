@@ -82,6 +82,10 @@ held-out:
 """)
 """For some bases, the values of keys from which loading derives other values."""
 
+DROPPING = {"named": [("faults.1.kind", "split")]}
+"""The changes of kind that drop a key with a warning, although a file may keep it: in a file, the
+`hospital` of a `split` fault is another spelling of `hospitals`."""
+
 STUDY = {"study": "s", "base": "base.yaml", "fidelity": "protocol", "question": {"of": "halt"}}
 
 
@@ -178,7 +182,8 @@ def test_every_key_of_the_schema_changes_a_base_as_an_editor_does(name):
     changes = [change for change in list_changes(base) if not isinstance(base.get(change[0]), dict)]
     changes = changes[:: stride(13, 1)]
     routes = {repr(change): list_differing_routes(base, *change) for change in changes}
-    assert {change: differing for change, differing in routes.items() if differing} == {}
+    differences = {change: differing for change, differing in routes.items() if differing}
+    assert differences.keys() == set(map(repr, DROPPING.get(name, ()))), differences
     assert list(routes.values()).count([]) > len(changes) / 8
 
 
