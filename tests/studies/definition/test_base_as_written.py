@@ -263,6 +263,15 @@ def test_a_list_of_other_sites_or_names_is_still_partitioned_by_site(change, hos
     assert cell.data.partition == partition
 
 
+def test_a_number_elsewhere_in_a_study_does_not_mix_the_sites_of_a_list():
+    write("base.yaml", BASES["sites"])
+    listed = {"hospitals": [f"site-{site}" for site in "43210"]}
+    axis = {"listed": listed, "mixed": {"hospitals": 3, "data.partition": "iid"}}
+    study = STUDY | {"scenario": {"hospitals": 5}, "sweep": {"axis": axis}}
+    cells = [family.task.scenario for family in planned(json.dumps(study)).families]
+    assert [cell.data.partition for cell in cells] == ["by-site", "iid"]
+
+
 @pytest.mark.parametrize(
     ("key", "value"),
     [

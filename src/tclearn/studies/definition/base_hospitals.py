@@ -38,10 +38,9 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
         [select_hospital(name, hospitals) for name in read_hospitals(each)] for each in changed
     ]
 
-    # A list reorders or renames the sites, whereas a number of hospitals mixes their patients.
+    # A list of hospitals reorders or renames the sites, so it must not mix their patients.
     data = base.tree.get("data")
-    has_number = any(isinstance(value, int) for value in changed)
-    if is_by_site and lists and not has_number and isinstance(data, dict):
+    if is_by_site and isinstance(data, dict) and any(isinstance(each, list) for each in changed):
         data.setdefault("partition", BY_SITE)
 
     if is_by_site and any(_list_values(settings, "data", key) for key in _REGROUPING_KEYS):
