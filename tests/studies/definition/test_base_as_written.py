@@ -263,6 +263,14 @@ def test_a_list_of_other_sites_or_names_is_still_partitioned_by_site(change, hos
     assert cell.data.partition == partition
 
 
+def test_a_number_of_hospitals_counts_the_wards_of_the_sites():
+    write("base.yaml", BASES["sites"])
+    cells = [plan_cell({"scenario": {"data.wards": 2}, "sweep": {"hospitals": [10]}})]
+    write("base.yaml", edit(BASES["sites"], "data.wards", 2))
+    cells += plan_on_each_route("hospitals", 10)
+    assert {(cell.data.partition, len(cell.hospitals)) for cell in cells} == {("by-site", 10)}
+
+
 def test_a_number_elsewhere_in_a_study_does_not_mix_the_sites_of_a_list():
     write("base.yaml", BASES["sites"])
     listed = {"hospitals": [f"site-{site}" for site in "43210"]}

@@ -38,10 +38,12 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
         [select_hospital(name, hospitals) for name in read_hospitals(each)] for each in changed
     ]
 
-    # A list of hospitals reorders or renames the sites, so it must not mix their patients.
+    # A list of hospitals reorders or renames the sites, and wards divide them. Neither mixes them.
     data = base.tree.get("data")
-    if is_by_site and isinstance(data, dict) and any(isinstance(each, list) for each in changed):
-        data.setdefault("partition", BY_SITE)
+    if is_by_site and changed and isinstance(data, dict):
+        wards = [data.get("wards", 1), *_list_values(settings, "data", "wards")]
+        if any(isinstance(each, list) for each in changed) or any(count != 1 for count in wards):
+            data.setdefault("partition", BY_SITE)
 
     if is_by_site and any(_list_values(settings, "data", key) for key in _REGROUPING_KEYS):
         return
