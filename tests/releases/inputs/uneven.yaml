@@ -7,7 +7,7 @@ data:
   source: coded.dta
   label: label
   partition: uneven.py:split
-  prepare: {fit: auto, category_deviation: 0.5}
+  prepare: {fit: auto, impute: mean, category_deviation: 0.5}
 model: {kind: logistic, from_zero: weights}
 training: {scheme: fedavg, epochs: 1}
 network: {tcp: true, uplink: 10 Mbit/s, downlink: 20 Mbit/s, downlinks: {1: 5 Mbit/s}}
