@@ -112,11 +112,13 @@ def _recount_rounds(played):
         if not is_rejected or played.measures["agreement"] != "held":
             continue
         yield f"cause {row.height}", row.loss.cause is Cause.REJECTED, bool(row.proposer)
-        senders = {line["at"] for line in played.lines("send") if line["slot"] == row.height}
         reasons = {line["reason"] for line in played.lines("verdict") if line["slot"] == row.height}
         if row.loss.cause is Cause.SPLIT_VERDICTS:
             yield f"split {row.height}", len(reasons) > 1, True
         elif row.loss.cause is Cause.ABSENT_LEADER and not played.stored.run.summary.get("outages"):
+            # A leader that has fallen behind still votes in this slot later, when it catches up.
+            sent = [line for line in played.lines("send") if line["time_us"] <= row.decided_us]
+            senders = {line["at"] for line in sent if line["slot"] == row.height}
             yield f"absent {row.height}", senders & {*row.loss.hospitals}, set()
         elif row.loss.cause is Cause.LATE_CANDIDATE:
             yield f"late {row.height}", "deadline" in reasons, True

@@ -226,3 +226,13 @@
   pieces:
     - "faults: [{kind: delay, hospital: 4, extra: 100 ms}]"
     - "faults: [{kind: crash, hospital: 4, at: 0 s}]"
+- name: an absent leader speaks in its slot while it catches up
+  relation: recount
+  seed: 35982467827
+  pieces:
+    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
+    - "faults: [{kind: silence, hospital: 5, from_round: 1, until_round: 4}]"
+- name: a late leader is not called absent
+  relation: recount
+  seed: 0
+  pieces: ["network: {latency: {value: 200 ms}}", "protocol: {proposal_timeout: 100 ms}"]
