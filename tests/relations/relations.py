@@ -11,6 +11,7 @@ from collections import Counter
 from itertools import compress, pairwise
 
 import numpy as np
+import yaml
 from sklearn import metrics
 
 from tclearn.analysis.ending.run_ending import LedgerStatus, read_ending
@@ -20,6 +21,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, Silence
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.audit import audit_run
+from tclearn.loading.scenario import resolved_yaml
 from tclearn.reports.chain.blocks import read_replica
 from tclearn.reports.chain.branches import read_tree
 from tclearn.reports.console.run_answers import describe_attack, describe_ledger
@@ -356,7 +358,9 @@ def idle(played):
     for index, fault in enumerate(played.faults):
         if measures["acted"][index]:
             continue
-        others = [each for at, each in enumerate(keys["faults"]) if at != index]
+        # As in the accounts, a fault of several hospitals has one entry for each.
+        others = yaml.safe_load(resolved_yaml(played.scenario))["faults"]
+        del others[index]
         _, without = played.play(keys | {"faults": others}, unhelpful=_list_unhelpful(fault))
         outage_count = without["outages"] + _count_added_outages(played, index, without["acted"])
         # Hospitals retransmit if they may be lied to, or if messages may be lost.
@@ -443,12 +447,14 @@ def barriers(played):
     if any(fault.period.start_us for fault in played.faults):
         # A timed outage may halt the ledger in another phase, in which timers run for ever.
         without, measures = _count_stall(plain_run, without), _count_stall(unbroken, measures)
-    yield from compare(
-        without,
-        measures,
-        only="^(termination|agreement|convictions)$" if is_timed else "",
-        but=COSTS,
-    )
+    but = COSTS
+    if _has_fallen_behind(played):  # such a hospital forgets the messages of its undecided slots
+        but += "|^convictions$"
+        protocol_keys = played.keys.get("protocol", {})
+        if protocol_keys.get("name") == "majority" and "quorum_sets" in protocol_keys:
+            but += "|^termination$"
+    only = "^(termination|agreement|convictions)$" if is_timed else ""
+    yield from compare(without, measures, only=only, but=but)
     if not is_timed:
         yield "time", measures["simulated_us"] < 2 * without["simulated_us"], True
     if resumed is not None:
@@ -459,6 +465,12 @@ def barriers(played):
             "resumed learning",
             *(each.findings["learning"].reason for each in (resumed, unbroken)),
         )
+
+
+def _has_fallen_behind(played):
+    """Whether a hospital appended a block only after another had appended a later one."""
+    heights = [line["height"] for line in played.lines("append")]
+    return heights != sorted(heights)
 
 
 def _count_stall(outcome, measures):

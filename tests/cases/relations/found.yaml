@@ -236,3 +236,24 @@
   relation: recount
   seed: 0
   pieces: ["network: {latency: {value: 200 ms}}", "protocol: {proposal_timeout: 100 ms}"]
+- name: an idle fault follows a fault of two hospitals
+  relation: idle
+  seed: 7000857
+  pieces:
+    - "training: {scheme: fedavg}"
+    - "faults: [{kind: silence, hospital: [4, 5], from_round: 1, until_round: 3}]"
+    - "faults: [{kind: partition, groups: [[1], [4, 5, 2, 3]], start: 7 ms, heal: 157 ms}]"
+- name: a lagging hospital forgets a contradictory proposal at a barrier
+  relation: barriers
+  seed: 8001297
+  pieces:
+    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
+    - "faults: [{kind: firewall, senders: [4, 5], receivers: [1, 2, 3], from_round: 1, until_round: 3}]"
+    - "faults: [{kind: equivocate, hospital: 1, what: proposal, from_round: 1, until_round: 3}]"
+- name: a lagging hospital forgets the votes that it needs at a barrier
+  relation: barriers
+  seed: 7000377
+  pieces:
+    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
+    - "protocol: {name: majority}"
+    - "faults: [{kind: silence, hospital: 4, from_round: 1, until_round: 1}]"
