@@ -376,6 +376,11 @@ def idle(played):
             yield "no more validation", measures["validate_us"] <= without["validate_us"], True
         if others and (fault.lies or fault.stops):
             but += f"|{INVARIANTS}|stranded"  # they promise nothing to a hospital that is faulty
+        heights = [name for name in measures if name.endswith(".height")]
+        if others and fault.byzantine and any(measures[name] < without[name] for name in heights):
+            # The run does not wait for a Byzantine hospital to catch up, or for one that needs it.
+            # While it catches up, a hospital may still send an update that is counted.
+            but += f"|height$|{ABOUT_UPDATES}|updates_(sent|left_out)$|made$|^lost_models$"
         yield from compare(measures, without | {"outages": outage_count}, but=but)
     if played.case.seed % 4 == 0 and not played.faults and measures["termination"] == "held":
         late = {"kind": "crash", "hospital": 2, "at": f"{measures['simulated_us'] + 200_000} us"}
@@ -448,10 +453,11 @@ def barriers(played):
         # A timed outage may halt the ledger in another phase, in which timers run for ever.
         without, measures = _count_stall(plain_run, without), _count_stall(unbroken, measures)
     but = COSTS
-    if _has_fallen_behind(played):  # such a hospital forgets the messages of its undecided slots
-        but += "|^convictions$"
-        protocol_keys = played.keys.get("protocol", {})
-        if protocol_keys.get("name") == "majority" and "quorum_sets" in protocol_keys:
+    if played.scenario.protocol.quorum_sets and played.faults:
+        # A hospital that lags behind its peers forgets the messages of its undecided slots.
+        if _has_fallen_behind(played):
+            but += "|^convictions$"
+        if played.scenario.protocol.name != "scp" and without["termination"] == "held":
             but += "|^termination$"
     only = "^(termination|agreement|convictions)$" if is_timed else ""
     yield from compare(without, measures, only=only, but=but)

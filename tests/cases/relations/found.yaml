@@ -257,3 +257,33 @@
     - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
     - "protocol: {name: majority}"
     - "faults: [{kind: silence, hospital: 4, from_round: 1, until_round: 1}]"
+- name: a lagging hospital also forgets the votes of PBFT at a barrier
+  relation: barriers
+  seed: 7000377
+  pieces:
+    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
+    - "protocol: {name: pbft}"
+    - "ledger: {barrier_every: 2}"
+    - "faults: [{kind: partition, groups: [[4], [1, 2, 3, 5]], start: 70 ms, heal: 1 s}]"
+- name: evidence outlasts a barrier beside an unrelated lag
+  relation: barriers
+  seed: 1
+  pieces:
+    - "rounds: 6"
+    - "ledger: {barrier_every: 2}"
+    - "faults: [{kind: equivocate, hospital: 2, what: proposal}]"
+    - "faults: [{kind: partition, groups: [[4], [1, 2, 3, 5]], from_round: 5, until_round: 6}]"
+- name: a run does not wait for an idle liar that is down
+  relation: idle
+  seed: 9000183
+  pieces:
+    - "faults: [{kind: mutate, hospital: 1, field: accept, probability: 100 %, from_round: 3, until_round: 3}]"
+    - "faults: [{kind: crash, hospital: 1, at: 1 ms, recover: 60001 ms}]"
+- name: a run does not wait for a hospital that needs an idle attacker
+  relation: idle
+  seed: 9101227
+  pieces:
+    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
+    - "training: {scheme: fedavg, epochs: 1}"
+    - "faults: [{kind: silence, hospital: 5, from_round: 1, until_round: 4}]"
+    - "faults: [{kind: hide, hospital: 5, from_round: 3, until_round: 4}]"
