@@ -376,7 +376,7 @@ def idle(played):
             yield "no more validation", measures["validate_us"] <= without["validate_us"], True
         if others and (fault.lies or fault.stops):
             but += f"|{INVARIANTS}|stranded"  # they promise nothing to a hospital that is faulty
-        heights = [name for name in measures if name.endswith(".height")]
+        heights = [name for name in measures.keys() & without if name.endswith(".height")]
         if others and fault.byzantine and any(measures[name] < without[name] for name in heights):
             # The run does not wait for a Byzantine hospital to catch up, or for one that needs it.
             # While it catches up, a hospital may still send an update that is counted.
