@@ -376,15 +376,27 @@ def idle(played):
             yield "no more validation", measures["validate_us"] <= without["validate_us"], True
         if others and (fault.lies or fault.stops):
             but += f"|{INVARIANTS}|stranded"  # they promise nothing to a hospital that is faulty
-        heights = [name for name in measures.keys() & without if name.endswith(".height")]
-        if others and fault.byzantine and any(measures[name] < without[name] for name in heights):
+        if others and fault.lies and (behind := _list_left_behind(played, without)):
             # The run does not wait for a Byzantine hospital to catch up, or for one that needs it.
             # While it catches up, a hospital may still send an update that is counted.
-            but += f"|height$|{ABOUT_UPDATES}|updates_(sent|left_out)$|made$|^lost_models$"
+            but += rf"|\.({'|'.join(behind)})\.(height|made|updates_\w+)$"
+            made_counts = [f"account.{name}.made" for name in behind]
+            if any(measures[count] < without[count] for count in made_counts):
+                but += f"|{ABOUT_UPDATES}|^lost_models$"
         yield from compare(measures, without | {"outages": outage_count}, but=but)
     if played.case.seed % 4 == 0 and not played.faults and measures["termination"] == "held":
         late = {"kind": "crash", "hospital": 2, "at": f"{measures['simulated_us'] + 200_000} us"}
         yield from compare(measures, played.measure(keys | {"faults": [late]}), but=about_faults)
+
+
+def _list_left_behind(played, without):
+    """The Byzantine or stranded hospitals whose replicas are longer in the measures `without`."""
+    return [
+        name
+        for name, account in played.outcome.accounts.hospitals.items()
+        if (account.byzantine or account.stranded)
+        and account.height < without.get(f"account.{name}.height", 0)
+    ]
 
 
 def _list_unhelpful(fault):

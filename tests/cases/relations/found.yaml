@@ -287,3 +287,15 @@
     - "training: {scheme: fedavg, epochs: 1}"
     - "faults: [{kind: silence, hospital: 5, from_round: 1, until_round: 4}]"
     - "faults: [{kind: hide, hospital: 5, from_round: 3, until_round: 4}]"
+- name: a run does not wait for an idle poisoner that would lie in its verdicts
+  relation: idle
+  seed: 9000183
+  pieces:
+    - "faults: [{kind: poison, attack: gaussian, accepts: true, hospital: 1, from_round: 3, until_round: 3}]"
+    - "faults: [{kind: crash, hospital: 1, at: 1 ms, recover: 60001 ms}]"
+- name: a run waits for a correct hospital that is down beside an idle liar
+  relation: idle
+  seed: 9000183
+  pieces:
+    - "faults: [{kind: equivocate, what: proposal, hospital: 5, from_round: 3, until_round: 3}]"
+    - "faults: [{kind: crash, hospital: 1, at: 1 ms, recover: 60001 ms}]"
