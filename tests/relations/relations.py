@@ -379,7 +379,7 @@ def idle(played):
         if others and fault.lies and (behind := _list_left_behind(played, without)):
             # The run does not wait for a Byzantine hospital to catch up, or for one that needs it.
             # While it catches up, a hospital may still send an update that is counted.
-            but += rf"|\.({'|'.join(behind)})\.(height|made|updates_\w+)$"
+            but += rf"|\.({'|'.join(behind)})\.(height|made|updates_(sent|left_out))$"
             made_counts = [f"account.{name}.made" for name in behind]
             if any(measures[count] < without[count] for count in made_counts):
                 but += f"|{ABOUT_UPDATES}|^lost_models$"
@@ -389,13 +389,17 @@ def idle(played):
         yield from compare(measures, played.measure(keys | {"faults": [late]}), but=about_faults)
 
 
+def _is_awaited(account):
+    """Whether the run waits for the hospital of this account, unless a fault stops it for good."""
+    return not (account.byzantine or account.stranded)
+
+
 def _list_left_behind(played, without):
-    """The Byzantine or stranded hospitals whose replicas are longer in the measures `without`."""
+    """The hospitals that are not awaited, and that get further in the run without the fault."""
     return [
         name
         for name, account in played.outcome.accounts.hospitals.items()
-        if (account.byzantine or account.stranded)
-        and account.height < without.get(f"account.{name}.height", 0)
+        if not _is_awaited(account) and account.height < without.get(f"account.{name}.height", 0)
     ]
 
 
@@ -433,7 +437,7 @@ def _find_done_us(played):
     """When the last awaited hospital appended the end, by the trace; else when the run stopped."""
     down = {fault.hospital for fault in played.faults if fault.stops}
     accounts = played.outcome.accounts.hospitals.items()
-    awaited = {name for name, account in accounts if not (account.byzantine or account.stranded)}
+    awaited = {name for name, account in accounts if _is_awaited(account)}
     awaited -= down
     ends = {line["at"]: line["time_us"] for line in played.lines("append") if line["type"] == "end"}
     if awaited and awaited <= ends.keys():
