@@ -47,7 +47,7 @@ def audit_edited(folder, build=build_model, find_flaw=validation.find_flaw):
 def test_a_rejected_false_guide_names_its_leader_and_clears_the_quorum(tmp_path):
     report = audit_edited(tmp_path, misstate_second_step)
     remarks = " ".join(report.not_ruled_out)
-    assert report.judgement == "VALID"
+    assert (report.judgement, report.findings) == ("INCOMPLETE", ())  # no simulation cheats so
     assert "hospital-2 proposed a guided step of 0.5 times" in remarks
     assert "sound model" not in remarks
 

@@ -156,16 +156,12 @@ def test_a_tolerance_takes_the_score_on_g_from_the_stored_model(float32):
     assert audit_elsewhere(float32, "90%", error=-0.4).exit_status == 0
 
 
-def test_a_later_version_compares_the_main_results_of_a_portable_run(
-    portable, float32, tmp_path, monkeypatch
-):
+def test_another_build_compares_all_results(portable, float32, tmp_path, monkeypatch):
     later = replace(provenance(), sources=bytes(32))
     monkeypatch.setattr(inputs, "provenance", lambda: later)
-    runs = [portable, *(forge(portable, tmp_path, place) for place in MAIN)]
-    assert [tclearn.audit(run, level="L5").exit_status for run in runs] == [0, 1, 3, 3, 3]
-    limits = tclearn.audit(float32, level="L5").limits
-    assert any("simulation was not rerun" in limit for limit in limits)
-    assert any("by the run): baselines, intervals, epsilon" in limit for limit in limits)
+    for name, honest in {"portable": portable, "float32": float32}.items():
+        runs = [honest, *(forge(honest, tmp_path / name, place) for place in MAIN)]
+        assert [tclearn.audit(run, level="L5").exit_status for run in runs] == [0, 1, 3, 3, 3]
 
 
 def test_a_tolerance_skips_no_result_of_own_code(tmp_path):

@@ -365,7 +365,7 @@ def test_a_screening_is_compared_as_far_as_plaintext_determines_it(tmp_path):
     assert unnoticed == {"worst_error", "costs", "sees", "arithmetic"}
     edit_summary(run, screening=screening | {"worst_error": 99.0, "same_class": 0.5})
     report = tclearn.audit(run, level="L5")
-    assert report.exit_status == 0
+    assert report.exit_status == 3
     assert any("screening.auc_encrypted, screening.same_class" in each for each in report.limits)
 
 

@@ -2,8 +2,8 @@
 
 A *notice* is a governance request, such as one to join or to roll back a model. An honest run can
 have each of these gaps: an attack may change nothing, an attacker may never have its turn, and a
-hospital may find no cause for its notice. They are therefore reported as caveats, which do not
-change the audit's result. See "the ledger and its scenario" in docs/spec/recomputation.md.
+hospital may find no cause for its notice. They are therefore only named, and the repeated
+simulation decides. See "the ledger and its scenario" in docs/spec/recomputation.md.
 """
 
 from collections import Counter, defaultdict
@@ -87,6 +87,11 @@ class Declarations:
         if due:
             self._updates[author, _classify(retrained)].add(height)
             self._without_update = [attack for attack in self._without_update if attack not in due]
+
+    @property
+    def has_idle_attack(self) -> bool:
+        """Whether an update under a declared attack equals honest training."""
+        return any(showing is Showing.HONEST for _, showing in self._updates)
 
     def describe_gaps(self, *, is_simulated: bool) -> Iterator[str]:
         """Yield a message for each gap. If `is_simulated`, the replay has checked the faults."""
