@@ -77,5 +77,5 @@ def describe_disclosure(counts: Mapping[str, int]) -> Iterator[str]:
     for name, count in counts.items():
         yield (
             f"column {name!r}: the export names {_RARE} ({count} in all); before you share it, "
-            "rerun with data.semantics: 5 or later, which pools them"
+            "run the scenario again, which now pools them"
         )

@@ -5,11 +5,11 @@ initial model. Start with `auditing.py`, which plans an audit at any level, and 
 only from L4 on. `replay_run.py` reruns a simulation and compares all that it recorded, and
 `timeline.py` collects what one hospital received and decided meanwhile.
 
-`differences.py` decides what a difference from a recomputed value means, and `distance.py` measures
-how far a retrained model is from the stored one. `declared.py` finds faults and requests of the
-scenario that the ledger does not show. `stated_results.py` and `stated_scores.py` check the results
-stored outside the ledger, and `result_rounding.py` measures how far rounding on another machine can
-move them.
+`differences.py` decides what a difference from a recomputed value means, and `versions.py` which
+version may blame a run for it. `distance.py` measures how far a retrained model is from the stored
+one. `declared.py` finds faults and requests of the scenario that the ledger does not show.
+`stated_results.py` and `stated_scores.py` check the results stored outside the ledger, and
+`result_rounding.py` measures how far rounding on another machine can move them.
 
 Terms: a *stated* value is one that the run reports and no signature proves. A *portable* run rounds
 its weights to a fixed *grid*, so that it gives the same bits on other processors. The *tally* is

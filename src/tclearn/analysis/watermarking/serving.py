@@ -22,10 +22,10 @@ from tclearn.fl.models.state_dict import read_state
 from tclearn.fl.models.trial_rows import as_measured, draw_features, make_up_features
 from tclearn.fl.training.numerics import pin
 from tclearn.ledger.state import ChainState
-from tclearn.loading.data import split_cohort
 from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.coalition.learning.architecture import build_architecture
 from tclearn.simulation.coalition.learning.setup.precision import is_portable
+from tclearn.simulation.runs.reading.cohort import split_as_recorded
 from tclearn.simulation.runs.reading.models import (
     RecordedModel,
     check_frozen,
@@ -66,7 +66,7 @@ def find_cut_off(
     if inputs is None or len(classes := inputs.description["classes"]) != 2:
         return None
     stored = read_cut_off(run, chain.genesis, file)
-    cut_off = _choose_on_data(scenario, run, file) if stored is None else CutOff(stored)
+    cut_off = _choose_on_data(scenario, run, chain, file) if stored is None else CutOff(stored)
     if cut_off is None:
         return None
     return {
@@ -76,13 +76,13 @@ def find_cut_off(
     }
 
 
-def _choose_on_data(scenario: Scenario, run: Path, file: bytes) -> CutOff | None:
+def _choose_on_data(scenario: Scenario, run: Path, chain: ChainState, file: bytes) -> CutOff | None:
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         return None
     pin()
+    cohort = split_as_recorded(with_files, chain.genesis)
     try:
-        cohort = split_cohort(with_files)
         spec = build_architecture(scenario, cohort)
         spec = replace(
             spec,

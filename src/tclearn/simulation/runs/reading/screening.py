@@ -17,7 +17,6 @@ from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
-from tclearn.loading.data import split_cohort
 from tclearn.osutil.files import write_new
 
 from ...screening.people import joined_table, read_cohort, split_screening_cohort
@@ -26,6 +25,7 @@ from ...screening.trial import sample_rows, screen_cohort, screen_test_set
 from ...screening.years import TRAINING, run_vault_trial
 from ..stored.recorded import locate_run_data, read_run_scenario
 from .chain import open_chain
+from .cohort import split_as_recorded
 from .models import recorded_cut_off, recorded_model
 from .scenario_check import check_committed
 
@@ -48,7 +48,7 @@ def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str,
         raise ScenarioError(
             f"the data of {run} were not found; restore them to their original path"
         )
-    cohort = split_cohort(with_files)
+    cohort = split_as_recorded(with_files, source.chain.genesis)
     cut_off = recorded_cut_off(reference)
     screening = screen_test_set(cohort, source.file, cut_off, count, scenario.seed, advance)
     return scenario.name, screening
