@@ -41,7 +41,7 @@ def read_rows(
         return _read_typed(path, rows_max)
     try:
         data = as_utf8(path, content, None)
-    except DataError:  # it quotes a word, and advises a key that only data tables have
+    except DataError:  # it advises a key that only data tables have
         advice = "save it as UTF-8 text (Excel: CSV UTF-8), or as .xlsx"
         raise DataError(f"{path}: expected UTF-8 or UTF-16, found other bytes; {advice}") from None
     readings = TextRows.candidates(path, data, _SEPARATORS, is_lenient=True)

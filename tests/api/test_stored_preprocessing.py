@@ -166,6 +166,18 @@ def test_a_refused_prediction_advises_no_key_of_a_scenario(frame):
         assert "data." not in str(refusal.value)
 
 
+@pytest.mark.parametrize("trained_on", ["cp1252", "utf-16"])
+def test_new_rows_are_unicode_or_in_the_encoding_of_the_training_data(frame, trained_on):
+    frame = frame.replace("north", "Liège")
+    frame.to_csv("t.csv", index=False, encoding=trained_on)
+    data = {"source": "t.csv", "label": "y", "columns": {"categories": ["ward"]}}
+    model = tclearn.run("s.yaml", settings={"data": {**data, "encoding": trained_on}}).model()
+    for rows in (frame, frame[frame["ward"] == "south"]):  # the second is plain ASCII
+        for encoding in (trained_on, "utf-8", "utf-8-sig", "utf-32"):
+            rows.to_csv("new.csv", index=False, encoding=encoding)
+            assert model.predict("new.csv").equal(model.predict(rows))
+
+
 def test_a_code_that_equals_a_marker_as_a_number_stays_a_category(frame):
     frame["ward"] = ["4.1", *np.resize(["99.9", "99.90", "5.1"], COUNT - 1)]
     data = {"label": "y", "columns": {"categories": ["ward"]}, "missing": {"values": ["99.9"]}}

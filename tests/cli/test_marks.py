@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.analysis.watermarking.keys import read_bit_counts, read_key
 from tests.support.program import called, one_object
 from tests.support.recorded import recorded
 
@@ -129,6 +130,13 @@ def test_a_changed_register_is_refused(own: Path, change: str, sentence: str) ->
     status, _, err = called("watermark", "trace", own / "model.safetensors", "--run", own / "run")
     assert status == 2
     assert sentence in err
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_key_is_read_as_windows_saves_it(tmp_path: Path, encoding: str) -> None:
+    key = bytes(range(32))
+    (tmp_path / "key").write_text(f"{key.hex()}\nbits 64\n", encoding, newline="\r\n")
+    assert (read_key(tmp_path / "key"), read_bit_counts(tmp_path / "key")) == (key, [64])
 
 
 def test_faulty_words_are_answered_by_a_sentence(own: Path) -> None:

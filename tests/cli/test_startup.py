@@ -83,7 +83,7 @@ def test_doctor_points_to_the_page_of_pytorch_and_names_no_address(monkeypatch):
 def test_a_run_on_built_in_data_loads_no_library_for_tables(tmp_path):
     code = """
 import atexit, sys, tclearn
-atexit.register(lambda: print(sorted({"pandas", "pyarrow", "scipy"} & set(sys.modules))))
+atexit.register(lambda: print(sorted({"chardet", "pandas", "pyarrow", "scipy"} & set(sys.modules))))
 tclearn.main()
 """
     words = [sys.executable, "-c", code, "run", "quickstart", "--set", "proof=none"]

@@ -12,7 +12,7 @@ from tests.support.program import environment, one_object, tclearn
 
 pytestmark = pytest.mark.slow
 
-HEAVY = ("torch", "numpy", "scipy", "pandas", "networkx", "simpy")
+HEAVY = ("torch", "numpy", "scipy", "pandas", "networkx", "simpy", "chardet")
 BOTH = {each.name for each in scenarios.library()} & {each.name for each in study_files.library()}
 
 

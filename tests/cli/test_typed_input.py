@@ -12,6 +12,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.networks.delay_files import read_delays
 from tclearn.config.networks.network_files import read_graph
 from tclearn.config.schema.units import parse_bandwidth, parse_duration, parse_fraction
+from tclearn.config.source import open_document
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import load, parse
 from tests.support.program import called, one_object
@@ -116,6 +117,48 @@ def test_names_and_units_in_graphml(tmp_path, attributes, encoding):
     graph = nx.Graph([("ghent ", "Liège", attributes)])
     nx.write_graphml_xml(graph, tmp_path / "x.graphml", encoding=encoding)
     assert only_link(tmp_path / "x.graphml") == (25_000, 10_000, 20_000_000)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        (
+            "x.graphml",  # without a declaration or a namespace
+            (
+                '\n<graphml><key id="l" for="edge" attr.name="latency" attr.type="int"/><graph>'
+                '<node id="ghent"/><node id="Liège"/><edge source="ghent" target="Liège">'
+                '<data key="l">25</data></edge></graph></graphml>'
+            ),
+        ),
+        (
+            "x.gml",
+            (
+                'graph [ node [ id 0 label "ghent" ] node [ id 1 label "Liège" ]\n'
+                "edge [ source 0 target 1 latency 25 ] ]"
+            ),
+        ),
+    ],
+    ids=["graphml", "gml"],
+)
+def test_a_graph_typed_by_hand_is_read_as_windows_saves_it(tmp_path, name, text, encoding):
+    (tmp_path / name).write_text(text, encoding, newline="\r\n")
+    assert only_link(tmp_path / name) == (25_000, None, None)
+
+
+@pytest.mark.parametrize(("declared", "saved"), [("utf-8", "utf-16"), ("gbk", "gbk"), ("x", "gbk")])
+def test_graphml_in_an_encoding_that_the_parser_cannot_use_is_refused(tmp_path, declared, saved):
+    text = f'<?xml version="1.0" encoding="{declared}"?><graphml/>'
+    (tmp_path / "x.graphml").write_text(text, saved)
+    with pytest.raises(ScenarioError, match=r"not GRAPHML: .*encoding"):
+        only_link(tmp_path / "x.graphml")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
+def test_a_scenario_loses_its_byte_order_mark(tmp_path, encoding):
+    text = "scenario: x\ndescription: Liège\n"
+    (tmp_path / "x.yaml").write_bytes(f"\ufeff{text}".encode(encoding))
+    assert open_document(tmp_path / "x.yaml").text == text
 
 
 @pytest.mark.parametrize("scope", ['for="all"', ""])

@@ -16,8 +16,8 @@ from hypothesis import strategies as st
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.inputs import input_files
-from tclearn.config.inputs.input_files import DOCUMENT_SIZE_MAX
 from tclearn.config.networks.network import Constant
+from tclearn.config.parsing.yaml_loader import DOCUMENT_SIZE_MAX
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import PART_MAX_PPM
 from tclearn.config.source import open_document

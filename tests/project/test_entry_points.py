@@ -40,8 +40,8 @@ MISFIT = "scenario: x\nhospitals: 900\n"
 def test_a_file_is_read_and_parsed_once(tmp_path, monkeypatch, command, text, said):
     parsed, parse = [], document.read_yaml
     monkeypatch.setattr(document, "read_yaml", lambda *args: parsed.append(args[0]) or parse(*args))
-    read, load = [], source.read_file
-    monkeypatch.setattr(source, "read_file", lambda *args: read.append(args[1]) or load(*args))
+    read, load = [], source.read_yaml_text
+    monkeypatch.setattr(source, "read_yaml_text", lambda *args: read.append(args[1]) or load(*args))
     (tmp_path / "x.yaml").write_text(text)
     done = tclearn(*command.split(), "x.yaml", cwd=tmp_path)
     assert said in done.stdout + done.stderr

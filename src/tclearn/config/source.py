@@ -13,10 +13,11 @@ from typing import Any, Final, Literal, TypeAlias
 from tclearn.formatting.shell import command_line
 
 from .errors import ScenarioError, sanitise_input
-from .inputs.input_files import exists, read_file
+from .inputs.input_files import exists
 from .library import SCENARIOS, STUDIES, is_shipped
 from .overrides.python_overrides import as_text
 from .parsing.document import Document, read_document
+from .parsing.yaml_loader import read_yaml_text
 from .schema.fields import NAME_PATTERN
 
 Source: TypeAlias = str | Path | Mapping[str, Any]
@@ -36,7 +37,7 @@ def open_document(name: str | Path, kind: Kind | None = "scenario") -> Document:
         ScenarioError: The document does not exist, is not a YAML mapping, or is of the other kind.
     """
     path, label = _locate(str(name), kind or "scenario")
-    document = read_document(read_file(path, label), label, kind or "scenario", path.parent)
+    document = read_document(read_yaml_text(path, label), label, kind or "scenario", path.parent)
     actual = document_kind(document)
     if kind and actual and actual != kind:
         command = command_line(["tclearn", "study" if actual == "study" else "run", str(name)])

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import digest
+from tclearn.fl.readers.encodings import decode_text
 from tclearn.fl.watermarking.signs import KEY_SIZE
 from tclearn.ledger.storage.durability import read_regular, replace_file
 
@@ -17,7 +18,7 @@ from .errors import MarkError
 DEFAULT_BITS: Final = 256
 """The watermark length in bits if the key file records none."""
 _SIZE_MAX: Final = 4096
-_BITS_LINE: Final = re.compile(rb"^bits (\d{1,6})\r?$", re.MULTILINE)
+_BITS_LINE: Final = re.compile(r"^bits (\d{1,6})\r?$", re.MULTILINE)
 
 
 def key_digest(key: bytes) -> str:
@@ -35,11 +36,11 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
         if make and not path.exists():
             path.parent.mkdir(parents=True, exist_ok=True)
             replace_file(path, secrets.token_hex(KEY_SIZE).encode() + b"\n", mode=0o600)
-        text = _BITS_LINE.sub(b"", read_regular(path, _SIZE_MAX))
+        text = _BITS_LINE.sub("", _read_text(path))
     except OSError as error:
         raise MarkError(f"cannot read the key {path}: {error.strerror}") from None
     try:
-        key = bytes.fromhex(text.decode("ascii"))
+        key = bytes.fromhex(text)
     except ValueError:
         key = b""
     if len(key) != KEY_SIZE:
@@ -51,9 +52,11 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
 
 def read_bit_counts(path: Path) -> list[int]:
     """The lengths of the marks that were made with a key, which `read_key` has accepted."""
-    return [int(each) for each in _BITS_LINE.findall(read_regular(path, _SIZE_MAX))] or [
-        DEFAULT_BITS
-    ]
+    return [int(each) for each in _BITS_LINE.findall(_read_text(path))] or [DEFAULT_BITS]
+
+
+def _read_text(path: Path) -> str:
+    return decode_text(read_regular(path, _SIZE_MAX), errors="replace")
 
 
 def note_bit_count(path: Path, bits: int, *, is_new: bool) -> None:

@@ -43,7 +43,7 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
             yield ("data", "source", site), describe_unsupported_file(str(file))
     if data.encoding is not None and not is_encoding(data.encoding):
         actual = f"found '{data.encoding}'"
-        yield ("data", "encoding"), f"expected an encoding such as cp1252 or utf-16, {actual}"
+        yield ("data", "encoding"), f"expected an encoding such as cp1252 or gbk, {actual}"
     if data.sheet is not None and suffixes.isdisjoint(WORKBOOK_SUFFIXES):
         yield ("data", "sheet"), "only a workbook has sheets; remove it"
     is_table = suffixes <= set(TABLE_SUFFIXES)

@@ -50,23 +50,19 @@ if TYPE_CHECKING:
 GRAPH_SIZE_MAX: Final = 32 * 2**20
 """The largest graph, in bytes."""
 
-_PARTS: Final = {
-    ".graphml": (re.compile("<"), 400_000, "tags"),
-    ".gml": (re.compile(r"[^\s\[\]]+"), 1_000_000, "words"),
-}
-"""For each file format, the pattern of one element, the most elements allowed, and their name in
-messages. The limit allows for `EDGES_MAX` links with a latency each. Parsers need about a thousand
-bytes per element."""
+_TAGS_MAX: Final = 400_000
+"""The most tags in GraphML. It allows for `EDGES_MAX` links with a latency each. Parsers need about
+a thousand bytes per tag."""
 
-_GRAPH: Final = re.compile(r"<(?:\w+:)?graph[\s>]")
-"""The beginning of a graph in GraphML."""
+_WORDS_MAX: Final = 1_000_000
+"""The most words in GML, for the same number of links."""
+
+_GML_WORD: Final = re.compile(r"[^\s\[\]]+")
 
 _GML_GRAPH: Final = re.compile(r"^[ \t]*graph\s*\[", re.MULTILINE)
 
 _GML_MANTISSA: Final = re.compile(r'"[^"]*"|#.*|(?<![\w.])(\d+)(?=[eE][+-]?\d)')
 """A string, a comment, or a whole number before an exponent."""
-
-_ENCODING: Final = re.compile(rb"""<\?xml[^>]*encoding=["']([\w-]+)""")
 
 _ATTRIBUTES: Final = {
     **dict.fromkeys(("latency", "delay"), "latency"),
@@ -190,50 +186,55 @@ def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
 
 def parse_graph(path: Path) -> "nx.Graph[Any]":
     """Return a graph file with all its attributes, or raise `ScenarioError`."""
+    suffix = path.suffix.lower()
+    with file_input(path).unchanged():
+        try:
+            return _parse_gml(path) if suffix == ".gml" else _parse_graphml(path)
+        except ScenarioError:
+            raise
+        except Exception as error:  # networkx raises whatever its parsers raise
+            reason = sanitise_input((str(error) or type(error).__name__).splitlines()[0])
+            raise ScenarioError(f"{path}: not {suffix[1:].upper()}: {reason}") from None
+
+
+def _parse_gml(path: Path) -> "nx.Graph[Any]":
     import networkx as nx  # heavy; most scenarios name no file
 
-    with file_input(path).unchanged():
-        text = _text(path)
-    suffix = path.suffix.lower()
-    part, count_max, name = _PARTS[suffix]
-    if sum(1 for _ in islice(part.finditer(text), count_max + 1)) > count_max:
-        raise ScenarioError(f"{path}: expected at most {count_max} {name}, found more")
-    if suffix == ".graphml" and len(_GRAPH.findall(text)) > 1:
-        raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
-    try:
-        if suffix == ".gml":
-            # Published files have parallel links without declaring them, which networkx refuses.
-            text = _GML_GRAPH.sub(r"\g<0> multigraph 1 ", text, count=1)
-            # igraph writes 1e-05. Without a point, networkx reads 1, and a key `e`.
-            text = _GML_MANTISSA.sub(lambda match: f"{match[1]}.0" if match[1] else match[0], text)
-            parsed: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub
-        else:
-            parsed = nx.parse_graphml(text)
-            defaults = _edge_defaults(text)
-            for *_, attributes in parsed.edges(data=True):
-                attributes.update(defaults | attributes)
-    except Exception as error:  # networkx raises whatever its parsers raise
-        reason = sanitise_input((str(error) or type(error).__name__).splitlines()[0])
-        raise ScenarioError(f"{path}: not {suffix[1:].upper()}: {reason}") from None
-    return parsed
+    text = read_file(path, str(path), GRAPH_SIZE_MAX)
+    if next(islice(_GML_WORD.finditer(text), _WORDS_MAX, None), None):
+        raise ScenarioError(f"{path}: expected at most {_WORDS_MAX} words, found more")
+
+    # Published files have parallel links without declaring them, which networkx refuses.
+    text = _GML_GRAPH.sub(r"\g<0> multigraph 1 ", text, count=1)
+    # igraph writes 1e-05. Without a point, networkx reads 1, and a key `e`.
+    text = _GML_MANTISSA.sub(lambda match: f"{match[1]}.0" if match[1] else match[0], text)
+    graph: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub
+    return graph
 
 
-def _text(path: Path) -> str:
-    """Return the text of a file, in the encoding that its XML declaration names."""
+def _parse_graphml(path: Path) -> "nx.Graph[Any]":
+    import networkx as nx
+
     data = read_bytes(path, str(path), GRAPH_SIZE_MAX)
-    if declared := _ENCODING.match(data):
-        with suppress(LookupError, UnicodeError):
-            if (text := data.decode(declared[1].decode())).startswith("<"):
-                return text
-    return read_file(path, str(path), GRAPH_SIZE_MAX).lstrip()
+    if data.count(b"<") > _TAGS_MAX:
+        raise ScenarioError(f"{path}: expected at most {_TAGS_MAX} tags, found more")
+    root = ElementTree.fromstring(data.lstrip())  # noqa: S314 (the parser that networkx uses)
+    if len(root.findall(".//{*}graph")) > 1:
+        raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
+
+    # Only in text does networkx accept a file that lacks the namespace of GraphML.
+    graph: nx.Graph[Any] = nx.parse_graphml(ElementTree.tostring(root, encoding="unicode"))
+    defaults = _edge_defaults(root)
+    for *_, attributes in graph.edges(data=True):
+        attributes.update(defaults | attributes)
+    return graph
 
 
-def _edge_defaults(text: str) -> dict[str, str]:
+def _edge_defaults(root: ElementTree.Element) -> dict[str, str]:
     """Return the defaults of GraphML keys for edges; networkx omits those declared for `all`."""
-    keys = ElementTree.fromstring(text).iterfind("{*}key")  # noqa: S314 (as networkx parsed it)
     return {
         key.get("attr.name", ""): default
-        for key in keys
+        for key in root.iterfind("{*}key")
         if key.get("for", "all") in ("edge", "all") and (default := key.findtext("{*}default"))
     }
 

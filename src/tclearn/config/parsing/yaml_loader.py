@@ -5,8 +5,10 @@ anchors, aliases and duplicate keys are refused, so that a file means what it sh
 means the same in YAML 1.1, which many programs read: there, `no` without quotes is false.
 """
 
+import pathlib
 import re
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from io import StringIO
 from typing import Any, Final, TypeAlias
 
@@ -24,15 +26,19 @@ from ruamel.yaml.events import (
     SequenceStartEvent,
 )
 from ruamel.yaml.nodes import ScalarNode, SequenceNode
-from ruamel.yaml.reader import ReaderError
+from ruamel.yaml.reader import Reader, ReaderError
 from ruamel.yaml.representer import SafeRepresenter
 from ruamel.yaml.resolver import VersionedResolver
 
 from tclearn.fl.readers.text import normalise_text
 
 from ..errors import ScenarioError, sanitise_input
+from ..inputs.input_files import read_file
 from ..mistakes import Path
 from ..schema.removal import is_removable
+
+DOCUMENT_SIZE_MAX: Final = 4 * 2**20
+"""The largest YAML file, in bytes."""
 
 DEPTH_MAX: Final = 32
 """The deepest nesting of mappings and lists."""
@@ -149,6 +155,19 @@ class _Representer(SafeRepresenter):
 _Representer.add_representer(str, _Representer.represent_str)
 _Representer.add_representer(list, _Representer.represent_list)
 _Representer.add_representer(float, _Representer.represent_float)
+
+
+def read_yaml_text(file: pathlib.Path, name: str) -> str:
+    """Return the text of a YAML file; raises like `read_file`."""
+    return read_file(file, name, DOCUMENT_SIZE_MAX, _decode)
+
+
+def _decode(data: bytes) -> str:
+    """Decode as the parser does: UTF-8, or UTF-16 with a byte-order mark."""
+    reader = Reader(None)
+    with suppress(ReaderError):  # `read_file` and `read_yaml` report the same with its line
+        reader.stream = data
+    return data.decode(str(reader.encoding)).removeprefix("\ufeff")
 
 
 def read_yaml(

@@ -11,9 +11,8 @@ from functools import lru_cache
 from pathlib import Path
 
 from tclearn.config.errors import ScenarioError, sanitise_input
-from tclearn.config.inputs.input_files import read_file
 from tclearn.config.inputs.pinning import file_input
-from tclearn.config.parsing.yaml_loader import read_yaml
+from tclearn.config.parsing.yaml_loader import read_yaml, read_yaml_text
 from tclearn.crypto.keys.algorithm import Algorithm
 
 PROFILES = Path(__file__).parents[2] / "library" / "costs"
@@ -175,7 +174,7 @@ def load_profile(name_or_path: str, algorithm: Algorithm = Algorithm.ML_DSA_65) 
         raise ScenarioError(f"costs: no profile {name_or_path!r}; built-in profiles: {names}")
     try:
         with file_input(path).unchanged():
-            content = _parse_profile(read_file(path, str(path)), path)
+            content = _parse_profile(read_yaml_text(path, str(path)), path)
     except ScenarioError as error:
         raise ScenarioError(f"costs: {error}") from None
     return _read_profile(content, path, algorithm)

@@ -9,9 +9,9 @@ from typing import Any, Final
 from ruamel.yaml import YAML
 
 from tclearn.config.errors import ScenarioError, sanitise_input
-from tclearn.config.inputs.input_files import read_file
 from tclearn.config.inputs.pinning import file_input
 from tclearn.config.parsing.document import read_document
+from tclearn.config.parsing.yaml_loader import read_yaml_text
 from tclearn.config.schema.units import PPM
 from tclearn.simulation.consensus_only.trial import Verdicts
 
@@ -143,7 +143,7 @@ def _rate_to_data(acceptance: AcceptanceRate) -> dict[str, int]:
 def _read(path: Path) -> object:
     try:
         with file_input(path).unchanged():
-            return read_document(read_file(path, str(path)), str(path), "calibration").tree
+            return read_document(read_yaml_text(path, str(path)), str(path), "calibration").tree
     except ScenarioError as error:
         raise StudyError(f"{error}; {_REMEDY}") from None
 
