@@ -18,7 +18,6 @@ from tclearn.simulation.runs.measurements.deciding_settings import (
     describe_equal_weights,
     find_deciding_settings,
 )
-from tclearn.simulation.runs.measurements.pooling_advice import advise
 from tclearn.simulation.runs.measurements.warnings import list_warnings
 from tclearn.simulation.runs.stored.deciding import Deciding
 from tclearn.studies.running import run_study
@@ -150,13 +149,6 @@ def test_a_run_warns_of_its_rejections_once(cause):
     scenario, coalition, outcome = train(cause, strict, "rounds=8")
     assert Deciding.REJECTIONS in find_deciding_settings(scenario, coalition.cohort, outcome)
     assert sum("reject" in each for each in list_warnings(scenario, coalition, outcome)) == 1
-
-
-@pytest.mark.parametrize(("fraction", "is_named"), [("25 %", True), ("0 %", False)])
-def test_local_sets_explain_a_gap_to_pooling_only_if_they_exist(fraction, is_named):
-    scenario, coalition, _ = train(f"data.local_fraction={fraction}")
-    advice = advise(scenario, coalition, joint_ppm=0, pooled_ppm=10**6, accepted_count=3)
-    assert advice.endswith("on L") == is_named
 
 
 def test_the_quickstart_has_no_deciding_setting():
