@@ -126,9 +126,12 @@ CHOICES = {
     "transport": _either("sealed-files", "protection: {transport: hybrid, trust: B}"),
     "privacy": {
         "no-privacy": Setting(),
-        "dp-sgd": Setting("privacy: {epsilon: 10, delta: 0.001, clip: 2}", ("privacy", "dp-sgd")),
+        "dp-sgd": Setting(
+            "privacy: {epsilon: 10, delta: 0.001, clip: 2}", ("privacy", "dp-sgd", "no local sets")
+        ),
         "noised-updates": Setting(
-            "privacy: {epsilon: 100, delta: 0.001, level: hospital, clip: 1}", ("privacy",)
+            "privacy: {epsilon: 100, delta: 0.001, level: hospital, clip: 1}",
+            ("privacy", "no local sets"),
         ),
     },
     "preparation": _either(
