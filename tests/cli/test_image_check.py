@@ -12,6 +12,7 @@ from PIL import Image
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import load, scenario_digest
 from tests.support.image_files import class_folders, describe, save_pairs, save_volume, scans
+from tests.support.old_rules import old_rules_allowed
 from tests.support.program import called
 from tests.support.systems import windows_lacks
 
@@ -103,7 +104,8 @@ def test_a_split_claims_nothing_of_patients_who_are_not_known(tmp_path):
     out = " ".join(called("data", "split", "mine.yaml")[1].split())
     assert "no patient is in two sets" not in out
     assert "Exact copies of an image are in one set. The data name no patients" in out
-    earlier = called("data", "split", "mine.yaml", "--set", "data.semantics=2")[1]
+    with old_rules_allowed():
+        earlier = called("data", "split", "mine.yaml", "--set", "data.semantics=2")[1]
     assert "No row is in two sets. The data name" in " ".join(earlier.split())
 
 
@@ -132,7 +134,8 @@ def test_an_earlier_run_reads_and_identifies_its_folder_as_before(tmp_path):
             tmp_path / "scans", f"images{part}/{{}}.png", f"labels{part}/{{}}.png", images, masks
         )
     (tmp_path / "mine.yaml").write_text("scenario: mine\ntask: segmentation\ndata: {source: scans}")
-    earlier = load("mine.yaml", ["data.semantics=2"])
+    with old_rules_allowed():
+        earlier = load("mine.yaml", ["data.semantics=2"])
     assert (len(read_data(earlier.data)), len(read_data(load("mine.yaml").data))) == (20, 40)
     before = scenario_digest(earlier)
     (tmp_path / "scans/imagesTs/00.png").unlink()

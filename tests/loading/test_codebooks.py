@@ -18,6 +18,7 @@ from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.formats import save_table
+from tests.support.old_rules import old_rules_allowed
 from tests.support.places import SHARED, needs
 from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read, start
 
@@ -108,7 +109,8 @@ training: {{baselines: none}}
 validation: {{checks: []}}
 data: {{source: a.dta, label: outcome, semantics: {semantics}}}
 """
-    run = tclearn.run(scenario, "run")
+    with old_rules_allowed():
+        run = tclearn.run(scenario, "run")
     path.unlink()
     model = run.model()
     assert inputs(model, 1) == [model.categories["x"][meaning]]

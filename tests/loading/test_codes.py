@@ -14,6 +14,7 @@ from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.data.timeline import NEVER
 from tclearn.loading.data import cohort_seed, load_timeline, read_data, scenario_warnings
 from tclearn.loading.scenario import load
+from tests.support.old_rules import old_rules_allowed
 from tests.support.places import ROOT
 from tests.support.program import called, unwrapped
 from tests.support.tables import written
@@ -58,10 +59,11 @@ def test_different_ids_stay_different_patients(tmp_path, seed):
     assert withdrawn(scenario) == sorted(each for each in ids if each in chosen)
 
 
-def test_dotted_ids_stay_apart_except_under_the_old_semantics():
+def test_dotted_ids_stay_apart_except_in_the_earliest_runs():
     file = CASES / "names-as-numbers" / "scenario.yaml"
     for settings, count, gone in (((), 180, ["1.10"]), (["data.semantics=1"], 162, ["1.1"] * 2)):
-        scenario = load(file, settings)
+        with old_rules_allowed():
+            scenario = load(file, settings)
         assert len(set(read_data(scenario.data).patients)) == count
         assert withdrawn(scenario) == gone
 
@@ -122,7 +124,9 @@ def test_codes_keep_their_zeros():
     dataset = read_data(load(file).data)
     assert dataset.categories[0] == ("0042", "042", "4019", "25000")
     assert "'0042', '042' are the same number, and stay 2" in next(collect_warnings(dataset))
-    assert read_data(load(file, ["data.semantics=1"]).data).categories[0] == ("42", "4019", "25000")
+    with old_rules_allowed():
+        earlier = load(file, ["data.semantics=1"])
+    assert read_data(earlier.data).categories[0] == ("42", "4019", "25000")
     assert "categories: [icd9]" in called("data", "check", file.with_name("visits.csv"))[1]
 
 

@@ -12,6 +12,7 @@ from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data, scenario_warnings, split_cohort
 from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data
 from tclearn.loading.scenario import parse
+from tests.support.old_rules import old_rules_allowed
 
 pytestmark = pytest.mark.slow
 
@@ -33,7 +34,8 @@ def patients(**columns):
 
 def scenario(keys, hospitals="2", source="t.csv"):
     text = f"scenario: s\nhospitals: {hospitals}\ndata: {{{keys}source: {source}, label: y}}"
-    return parse(text, "s.yaml")
+    with old_rules_allowed():
+        return parse(text, "s.yaml")
 
 
 def read(keys, **other):
@@ -187,7 +189,8 @@ def test_sites_lose_their_decimal_zero_before_a_merge(spelling, name):
 @pytest.mark.parametrize(("keys", "classes"), [("", ("1.1", "1.10", "2")), (OLD, ("1.1", "2"))])
 def test_the_labels_of_arrays_are_codes(keys, classes):
     np.savez("t.npz", features=np.eye(30), labels=np.resize(["1.1", "1.10", "2"], 30))
-    data = parse(f"scenario: s\ndata: {{{keys}source: t.npz}}", "s.yaml").data
+    with old_rules_allowed():
+        data = parse(f"scenario: s\ndata: {{{keys}source: t.npz}}", "s.yaml").data
     assert read_data(data).class_names == classes
 
 

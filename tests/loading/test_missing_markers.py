@@ -14,6 +14,7 @@ from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import parse
 from tests.support.formats import save_table
+from tests.support.old_rules import old_rules_allowed
 from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read, start
 from tests.support.studies import planned
 
@@ -125,10 +126,11 @@ def test_an_outcome_with_two_codes_keeps_a_distant_one():
 def test_an_outlying_code_stays_a_value_if_the_scenario_makes_it_one(task, data):
     labelled({9: "Not performed"}, [9, 1, 2])
     text = f"scenario: x\ntask: {task}\ndata: {{source: a.sav, {data}}}"
-    now, before = (
-        read_data(parse(text, "x.yaml", overrides=overrides).data)
-        for overrides in ([], ["data.semantics=11"])
-    )
+    with old_rules_allowed():
+        now, before = (
+            read_data(parse(text, "x.yaml", overrides=overrides).data)
+            for overrides in ([], ["data.semantics=11"])
+        )
     assert len(now) == ROWS
     for field in ("labels", "targets", "reserved", "measurements"):
         np.testing.assert_equal(getattr(now, field), getattr(before, field))
@@ -238,7 +240,9 @@ def test_several_markers_need_brackets(key, text):
         load(path, f"missing.{key}={text}")
     with pytest.raises(DataError, match=r"write \["):
         start("a.csv", f"data.missing.{key}={text}")
-    assert load(path, f"missing.{key}={text}", "semantics=10").measurements[0, 0] == -9
+    with old_rules_allowed():
+        earlier = load(path, f"missing.{key}={text}", "semantics=10")
+    assert earlier.measurements[0, 0] == -9
 
 
 @pytest.mark.parametrize("text", ["7, 8, 99", "77, 88, 99", "77 88 99", "77/88/99", "8, 9, 9999"])
@@ -351,7 +355,8 @@ def test_a_run_stores_its_ranges_and_an_earlier_one_predicts_as_it_did(semantics
     path = ranged(997, 999, [998, 20, 30])
     data = {"source": "a.sav", "label": "outcome", "missing.values": [""], "semantics": semantics}
     small = {"hospitals": 1, "rounds": 1, "model": "logistic", "training.baselines": "none"}
-    run = tclearn.run({"scenario": "x", **small, "validation": "none", "data": data}, "run")
+    with old_rules_allowed():
+        run = tclearn.run({"scenario": "x", **small, "validation": "none", "data": data}, "run")
     path.unlink()
     np.testing.assert_equal(inputs(run.model(), 998), [value])
     if semantics == 10:

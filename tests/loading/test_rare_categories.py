@@ -13,6 +13,7 @@ import torch
 import tclearn
 from tclearn.loading.data import fit_scenario_preprocessing
 from tclearn.loading.scenario import load
+from tests.support.old_rules import old_rules_allowed
 from tests.support.program import called
 
 COUNT = 200
@@ -123,7 +124,8 @@ def test_exports_name_no_patients_value_and_score_as_the_run_does(visits, capfd)
 
 def test_an_export_of_an_older_run_warns_by_column(visits):
     visits.assign(code=visits.ill).to_csv("visits.csv", index=False)
-    assert "pooled" not in succeed("run a.yaml --out run --set data.semantics=4")[1]
+    with old_rules_allowed():
+        assert "pooled" not in succeed("run a.yaml --out run --set data.semantics=4")[1]
     _, said = succeed("export-model run")
     assert [name for name in visits if f"column {name!r}" in said] == ["note", "name", "ward"]
     assert b"SECRET" in read_card("run.safetensors")

@@ -13,6 +13,7 @@ from tclearn.fl.errors import DataError
 from tclearn.loading.data import check_data, split_cohort
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
+from tests.support.old_rules import old_rules_allowed
 
 pytestmark = pytest.mark.slow
 
@@ -166,7 +167,8 @@ def test_a_merge_is_kept_and_may_use_the_printed_numbers(source):
 
 def test_earlier_runs_on_arrays_still_ignore_an_unknown_site():
     write("scans.npz", LARGE)
-    _, scenario = start("scans.npz", "data.merge={other: [east, west]}", "data.semantics=6")
+    with old_rules_allowed():
+        _, scenario = start("scans.npz", "data.merge={other: [east, west]}", "data.semantics=6")
     assert scenario.hospitals == ("north", "other", "south")
 
 
@@ -259,7 +261,8 @@ def test_a_merge_takes_both_spellings_of_a_numbered_site(members):
 
 def test_earlier_runs_still_merge_only_the_named_spelling():
     write("table.csv", {"1": 40, "4": 20, "4.0": 30, "5": 12})
-    _, scenario = start("table.csv", "data.merge={small: ['4', '5']}", "data.semantics=6")
+    with old_rules_allowed():
+        _, scenario = start("table.csv", "data.merge={small: ['4', '5']}", "data.semantics=6")
     assert scenario.hospitals == ("site-1", "site-4-0", "small")
 
 

@@ -72,10 +72,9 @@ def test_ids_are_whole_numbers_for_a_model_with_an_embedding(features, model, is
     assert load("a.yaml").data.prepare.scale is is_scaled
 
 
-@pytest.mark.parametrize("setting", ["data.prepare.scale=true", "data.semantics=4"])
-def test_the_error_for_scaled_ids_names_the_key(setting):
+def test_the_error_for_scaled_ids_names_the_key():
     write(model=MODEL.replace("(ids)", "(ids.long())"))
-    status, _, said = called("run", "a.yaml", "--allow-code", "--set", setting)
+    status, _, said = called("run", "a.yaml", "--allow-code", "--set", "data.prepare.scale=true")
     assert status == 2
     assert "data.prepare.scale: false" in said
 

@@ -10,6 +10,7 @@ from tclearn.fl.data.patient_groups import group_patients
 from tclearn.fl.errors import SplitError
 from tclearn.loading.data import divide_dataset, read_data
 from tclearn.loading.scenario import load
+from tests.support.old_rules import old_rules_allowed
 from tests.support.places import ROOT
 
 PAIRS = ROOT / "tests/cases/inputs/patient-with-both-classes/case.yaml"
@@ -65,5 +66,6 @@ def test_earlier_runs_keep_the_last_class(tmp_path, semantics, strata_count):
     unpaired = "".join(f"{patient},0,0,tumour\n" for patient in range(200, 250))
     (tmp_path / "samples.csv").write_text(PAIRS.with_name("samples.csv").read_text() + unpaired)
     (tmp_path / "case.yaml").write_text(PAIRS.read_text())
-    dataset = read_data(load(tmp_path / "case.yaml", [f"data.semantics={semantics}"]).data)
+    with old_rules_allowed():
+        dataset = read_data(load(tmp_path / "case.yaml", [f"data.semantics={semantics}"]).data)
     assert len(set(group_patients(dataset).labels)) == strata_count
