@@ -5,7 +5,8 @@
     [site/][train|val|test/]…                images and masks, as `pairing` finds them
 
 A few files are decoded only if their names leave open whether they are masks or a class. Hidden
-files are skipped in silence, other stray files with a remark.
+files are skipped in silence, other stray files with a remark; `unused_files` refuses those that
+hold data.
 """
 
 import os
@@ -16,7 +17,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from ...errors import DataError
-from ...readers.suffixes import IMAGE_SUFFIXES
+from ...readers.suffixes import IMAGE_SUFFIXES, LATER_PICTURE_SUFFIXES, suffix_of
 from ...readers.text import fold_text, format_names, normalise_text
 from ...semantics import Semantics
 from ..dataset import FOR_G, FOR_T, FREE
@@ -32,6 +33,7 @@ from .pairing import (
     pair_neighbours,
     pair_with_siblings,
 )
+from .unused_files import refuse_converted_twins, refuse_unclaimed_masks, refuse_unread_images
 
 ENTRY_COUNT_MAX: Final = 1_000_000
 """The most files and folders below a source folder."""
@@ -89,36 +91,58 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
     """Recognise the layout of a folder.
 
     Raises:
-        DataError: The folder cannot be read, or has none of the known layouts.
+        DataError: The folder cannot be read, has none of the known layouts, or has data that the
+            layout cannot use.
     """
-    entries = list(islice(_walk(root, ()), ENTRY_COUNT_MAX + 1))
-    if len(entries) > ENTRY_COUNT_MAX:
-        raise DataError(f"{root}: more than {ENTRY_COUNT_MAX:,} files; name a folder with fewer")
-    files = sorted(filter(None, entries), key=lambda file: relative_name(root, file.path))
-    images = [file for file in files if file.path.name.lower().endswith(IMAGE_SUFFIXES)]
-    if not images:
-        raise DataError(
-            f"{root}: found no file that ends in {', '.join(IMAGE_SUFFIXES)}; name a folder of "
-            "images, or a data file"
-        )
+    images, others = find_images(root, semantics)
     list_images = _list_images if semantics.pairs_masks_anywhere else _list_neighbours
     listed = list_images(root, images)
     if semantics.skips_split_folders and _are_sets({image.label for image in listed}):
         listed = _label_above_sets(root, images)
     descriptions: tuple[Path, ...] = ()
     if listed[0].mask is not None:
-        descriptions = tuple(file.path for file in files if file.path.name == DESCRIPTION)
+        descriptions = tuple(file.path for file in others if file.path.name == DESCRIPTION)
     used = {*Listing(listed, (), descriptions).files}
+    if listed[0].mask is not None and semantics.uses_all_images:
+        refuse_unclaimed_masks(images, used, {image.mask for image in listed if image.mask})
     why = "without a mask or an image of the same name" if listed[0].mask else "outside the classes"
-    unused_images = [image.path for image in images if image.path not in used]
-    used.update(unused_images)
-    skipped = {why: unused_images, "of other types": [f.path for f in files if f.path not in used]}
+    skipped = {
+        reason: [file.path for file in files if file.path not in used]
+        for reason, files in ((why, images), ("of other types", others))
+    }
     remarks = tuple(
         f"files {reason} are skipped ({len(paths)}): {_format_paths(root, paths)}"
         for reason, paths in skipped.items()
         if paths
     )
     return Listing(listed, remarks, descriptions)
+
+
+def find_images(root: Path, semantics: Semantics) -> tuple[list[FoundFile], list[FoundFile]]:
+    """Return the images below a folder and its other visible files, each sorted by path.
+
+    Raises:
+        DataError: The folder cannot be read, has no image, or has one in an unsupported format.
+    """
+    entries = list(islice(_walk(root, ()), ENTRY_COUNT_MAX + 1))
+    if len(entries) > ENTRY_COUNT_MAX:
+        raise DataError(f"{root}: more than {ENTRY_COUNT_MAX:,} files; name a folder with fewer")
+    skipped_suffixes = () if semantics.uses_all_images else LATER_PICTURE_SUFFIXES
+    images: list[FoundFile] = []
+    others: list[FoundFile] = []
+    for file in sorted(filter(None, entries), key=lambda file: relative_name(root, file.path)):
+        is_image = file.path.name.lower().endswith(IMAGE_SUFFIXES)
+        is_read = is_image and suffix_of(file.path) not in skipped_suffixes
+        (images if is_read else others).append(file)
+    if semantics.uses_all_images:
+        refuse_unread_images(root, others, images)
+        refuse_converted_twins(images)
+    if not images:
+        raise DataError(
+            f"{root}: found no file that ends in {', '.join(IMAGE_SUFFIXES)}; name a folder of "
+            "images, or a data file"
+        )
+    return images, others
 
 
 def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[FoundFile | None]:

@@ -109,8 +109,8 @@ def cut_short(path):
 @pytest.mark.parametrize(
     ("spoil", "problem"),
     [
-        (lambda root: cut_short(root / "ill/1.png"), "1.png: not a readable PNG or JPEG file"),
-        (lambda root: (root / "ill/x.jpg").write_text("<html>"), "x.jpg: not a readable PNG"),
+        (lambda root: cut_short(root / "ill/1.png"), "1.png: not a readable picture file"),
+        (lambda root: (root / "ill/x.jpg").write_text("<html>"), "x.jpg: not a readable picture"),
         pytest.param(
             lambda root: (root / "ill/x.png").symlink_to("gone"),
             "x.png: a broken link",

@@ -1,0 +1,36 @@
+"""Image runs of earlier releases still open, although their folder would be refused today."""
+
+import tarfile
+
+import numpy as np
+import pytest
+import torch
+from PIL import Image
+
+import tclearn
+from tests.support.image_files import read, refused
+from tests.support.places import ROOT
+from tests.support.program import called
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def stored(tmp_path, monkeypatch):
+    with tarfile.open(ROOT / "tests/cases/stored-images/runs.tar.xz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    monkeypatch.chdir(tmp_path)
+    with refused("no image claims this mask"):
+        read(tmp_path / "scans")
+
+
+@pytest.mark.parametrize("release", ["0.8.0", "0.14.0"])
+def test_a_stored_unet_gives_the_outputs_of_its_release(release):
+    pixels = np.array([Image.open(f"scans/images/{number:02}.png") for number in range(4)])
+    outputs = tclearn.load_run(release).model()(torch.tensor(pixels, dtype=torch.float32))
+    np.testing.assert_allclose(outputs.detach(), np.load(f"{release}.npy"), atol=1e-5)
+
+
+def test_a_run_of_the_last_release_is_trained_again_alike():
+    status, out, err = called("audit", "0.14.0", "--level", "L5")
+    assert (status, "VALID" in out) == (0, True), out + err
