@@ -19,6 +19,7 @@ from ..errors import DataError
 from ..readers.rules import ColumnRule
 from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Targets, Task
+from .images.file_masks import FileMask
 from .images.profile import ImageProfile
 from .lazy_features import AnyFeatures, concatenate_features, take_features
 from .mapped import row_blocks
@@ -52,6 +53,8 @@ class Samples:
     """[n, ...], what a task other than classification predicts; `labels` are then its strata."""
     source_rows: Rows | None = None
     """int64[n], the number of each row in its data set, if it comes from one."""
+    file_masks: Sequence[FileMask] = ()
+    """The masks on which a test set is scored, if its `targets` were resized or cropped."""
 
     def __post_init__(self) -> None:
         features, labels = self.features, self.labels.view()
@@ -89,7 +92,8 @@ class Samples:
         targets = None if self.targets is None else self.targets[rows]
         source = None if self.source_rows is None else self.source_rows[rows]
         features = take_features(self.features, rows)
-        return Samples(features, self.labels[rows], patients, gaps, targets, source)
+        masks = [self.file_masks[row] for row in rows] if self.file_masks else ()
+        return Samples(features, self.labels[rows], patients, gaps, targets, source, masks)
 
 
 def concatenate_samples(sets: Sequence[Samples]) -> Samples:
@@ -163,6 +167,8 @@ class Dataset:
     """float64[n], the day on which each row arrived; None without a column for it."""
     targets: Targets | None = None
     """[n, ...], what a task other than classification predicts; `labels` are then its strata."""
+    file_masks: Sequence[FileMask] = field(default=(), kw_only=True)
+    """The mask of each row in the size of its file; empty if `targets` have that size."""
     target_names: tuple[str, ...] = ()
     """The names of the target columns, or of the labels in a mask."""
     task: Task = CLASSIFICATION
@@ -238,6 +244,12 @@ class Dataset:
         patients = None if self.patients is None else self.patients[rows]
         targets = None if self.targets is None else self.targets[rows]
         return Samples(features, self.labels[rows], patients, gaps, targets, rows)
+
+    def as_test_set(self, samples: Samples) -> Samples:
+        """Return samples of this data set that are scored on the masks in its files."""
+        if not self.file_masks or samples.source_rows is None:
+            return samples
+        return replace(samples, file_masks=[self.file_masks[row] for row in samples.source_rows])
 
     @property
     def row_counts(self) -> RowCounts:

@@ -33,6 +33,9 @@ Counts: TypeAlias = NDArray[np.intp]
 Forward: TypeAlias = Callable[["Tensor"], "Tensor"]
 """A model with its weights: from features [n, d] to outputs [n, ...]."""
 
+Restore: TypeAlias = Callable[[NDArray[Any]], NDArray[Any]]
+"""Brings the last axes of an array from the size of a model's images to that of a file."""
+
 Batch: TypeAlias = tuple["Tensor", "Tensor"]
 """The features and the targets of some rows."""
 
@@ -107,6 +110,13 @@ class Task(ABC):
         """Return the per-row values that the score `name` needs; by default the loss."""
         rows = zip(outputs[:, None], targets[:, None], strict=True)
         return np.array([[float(self.unseeded_loss(*row))] for row in rows])
+
+    def tally_restored(
+        self, name: str, output: "Tensor", restore: Restore, mask: Targets
+    ) -> Tallies:
+        """Return the `tally` of one row's output against a mask in the size of its file."""
+        restored = output.new_tensor(restore(output.numpy()).copy())
+        return self.tally(name, restored[None], output.byte().new_tensor(mask)[None])
 
     def score(self, name: str, tallies: Tallies) -> int | None:
         """Return a score in millionths, 0 to 1,000,000; higher is better. Here it is exp(-loss).

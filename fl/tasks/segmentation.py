@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..errors import DataError
-from .base import MILLION, Counts, Output, Tallies, Targets, Task, log_counts
+from .base import MILLION, Counts, Output, Restore, Tallies, Targets, Task, log_counts
 from .ranking import in_millionths
 
 if TYPE_CHECKING:
@@ -99,24 +99,37 @@ class Segmentation(Task):
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         """For Dice: its sum over the labels that an image has, and their number."""
-        kind, _, structure_number = name.partition(" ")
-        if kind != "dice":
+        if not name.startswith("dice"):
             return super().tally(name, outputs, targets)
-        count = outputs.shape[1]
+        rows = zip(outputs, self.predict(outputs).numpy(), targets.numpy(), strict=True)
+        return np.array([self._tally_dice(name, *row) for row in rows], np.float64)
+
+    def tally_restored(
+        self, name: str, output: "Tensor", restore: Restore, mask: Targets
+    ) -> Tallies:
+        """For Dice, restore only the predicted labels, which take far less memory."""
+        if not name.startswith("dice"):
+            return super().tally_restored(name, output, restore, mask)
+        predicted = restore(self.predict(output[None])[0].byte().numpy())
+        return np.array([self._tally_dice(name, output, predicted, mask)], np.float64)
+
+    def _tally_dice(
+        self, name: str, output: "Tensor", predicted: Targets, mask: Targets
+    ) -> tuple[float, int]:
+        count = len(output)
         members = self._members(count)
-        if structure_number:
+        if structure_number := name.partition(" ")[2]:
             members = members[int(structure_number) - 1 : int(structure_number)]
-        tallies = []
-        for output, predicted, mask in zip(outputs, self.predict(outputs), targets, strict=True):
-            cells = count * mask.long() + predicted
-            cells = cells.flatten() if self.ignored is None else cells[mask != self.ignored]
-            confusion = cells.bincount(minlength=count * count).view(count, count).numpy()
-            present = members[members @ confusion.sum(axis=1) > 0]
-            overlaps = (present @ confusion * present).sum(axis=1)
-            sizes = present @ (confusion.sum(axis=0) + confusion.sum(axis=1))
-            total = math.fsum(2 * overlaps / sizes)
-            tallies.append((total if output.isfinite().all() else math.nan, len(present)))
-        return np.array(tallies, np.float64)
+        counted = (mask > 0) | (predicted > 0)  # Dice does not depend on the rest
+        if self.ignored is not None:
+            counted &= mask != self.ignored
+        cells = count * mask[counted].astype(np.int64) + predicted[counted]
+        confusion = np.bincount(cells, minlength=count * count).reshape(count, count)
+        present = members[members @ confusion.sum(axis=1) > 0]
+        overlaps = (present @ confusion * present).sum(axis=1)
+        sizes = present @ (confusion.sum(axis=0) + confusion.sum(axis=1))
+        total = math.fsum(2 * overlaps / sizes)
+        return total if output.isfinite().all() else math.nan, len(present)
 
     def _members(self, label_count: int) -> NDArray[np.int64]:
         """For each structure that has a Dice, 1 at its labels: int64[structures, labels]."""

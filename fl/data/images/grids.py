@@ -101,8 +101,16 @@ def centre(values: npt.NDArray[Any], size: Size, padding: float) -> npt.NDArray[
 
 
 def resize_nearest(mask: npt.NDArray[Any], size: Size) -> npt.NDArray[Any]:
-    """Resize by the nearest pixel, because a mean of labels is not a label."""
-    if mask.shape == size:
-        return mask
-    sides = zip(mask.shape, size, strict=True)
-    return mask[np.ix_(*((2 * np.arange(want) + 1) * have // (2 * want) for have, want in sides))]
+    """Resize the last axes by the nearest pixel, because a mean of labels is not a label."""
+    for axis, want in enumerate(size, -len(size)):
+        if (have := mask.shape[axis]) != want:
+            mask = mask.take((2 * np.arange(want) + 1) * have // (2 * want), axis)
+    return mask
+
+
+def restore_size(prediction: npt.NDArray[Any], size: Size) -> npt.NDArray[Any]:
+    """Bring the last axes back to the size of a picture or volume; what was cropped becomes 0."""
+    if len(size) == 2:
+        return resize_nearest(prediction, size)
+    # Flipping makes `centre` remove an odd margin from the same end at which it was added.
+    return np.flip(centre(np.flip(prediction, (-3, -2, -1)), size, 0), (-3, -2, -1))

@@ -24,6 +24,7 @@ from ...tasks.segmentation import LABEL_MAX, Region, Segmentation
 from ..dataset import Dataset
 from ..mapped import gather
 from .description import DESCRIPTION, Description
+from .file_masks import FileMask
 from .formats import COLOUR, LOSES_DEPTH, TRANSPARENT, Header, format_size, read_header, read_mask
 from .grids import Size, centre, check_same_grid, resize_nearest
 
@@ -119,7 +120,8 @@ def with_masks(
         for mask_values in values
     ]
     size = dataset.image_shape[1:]
-    masks = (_read_labels(*pair, size, as_shown) for pair in zip(summaries, tables, strict=True))
+    file_masks = [_read_labels(*pair, as_shown) for pair in zip(summaries, tables, strict=True)]
+    masks = (_fit_to_size(mask.unpack(), size) for mask in file_masks)
     targets = gather(masks, (len(paths), *size), np.uint8)
     remarks = [
         *_remark_on_files(summaries, headers, by_index),
@@ -129,6 +131,7 @@ def with_masks(
     return replace(
         dataset,
         targets=targets,
+        file_masks=file_masks if any(mask.size != size for mask in file_masks) else (),
         target_names=labels.names,
         image_profile=replace(dataset.image_profile, mask_values=labels.values),
         task=_declare_task(labels, description),
@@ -160,13 +163,19 @@ def _summarise_mask(path: Path, *, with_transparency: bool) -> _MaskSummary:
 
 
 def _read_labels(
-    summary: _MaskSummary, table: npt.NDArray[np.uint8], size: Size, with_transparency: bool
-) -> npt.NDArray[np.uint8]:
+    summary: _MaskSummary, table: npt.NDArray[np.uint8], with_transparency: bool
+) -> FileMask:
     """Read a mask again, and give its codes the labels in a table."""
     codes = read_mask(summary.path, with_transparency=with_transparency).codes
-    if is_volume(summary.path):
-        return centre(table[np.searchsorted(list(summary.shown), codes)], size, 0)
-    return table[np.searchsorted(list(summary.shown), resize_nearest(codes, size))]
+    labels = np.full(codes.shape, table[0], np.uint8)
+    # Most pixels have the lowest code, and searching for all would take eight bytes each.
+    is_higher = codes != next(iter(summary.shown))
+    labels[is_higher] = table[np.searchsorted(list(summary.shown), codes[is_higher])]
+    return FileMask.pack(labels)
+
+
+def _fit_to_size(labels: npt.NDArray[np.uint8], size: Size) -> npt.NDArray[np.uint8]:
+    return resize_nearest(labels, size) if len(size) == 2 else centre(labels, size, 0)
 
 
 def _are_indices_labels(summaries: Sequence[_MaskSummary], description: Description) -> bool:
@@ -355,4 +364,4 @@ def _remark_on_cropping(
     kept = sum(np.count_nonzero(mask) - np.count_nonzero(mask == IGNORED) for mask in targets)
     if lost := labelled - kept:
         share = f"{lost:,} of {labelled:,} labelled voxels"
-        yield f"data.image_size cuts off {share}, which are neither learned nor scored"
+        yield f"data.image_size cuts off {share}, which are not learned, and count as missed"

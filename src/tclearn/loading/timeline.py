@@ -93,12 +93,13 @@ def build_timeline(
             filled=1 - gaps,
         )
 
+    test_set = records(division.test_rows)
     return Timeline(
         first=build_cohort(dataset, first, preparation),
         train=tuple(records(hospital.train) for hospital in division.hospitals),
         local=tuple(records(hospital.local) for hospital in division.hospitals),
         global_set=records(division.global_rows),
-        test_set=records(division.test_rows),
+        test_set=replace(test_set, samples=dataset.as_test_set(test_set.samples)),
         calendar=calendar,
         experts=tuple(map(records, experts)),
         used=section is None or section.used,

@@ -74,6 +74,8 @@ class RoundRow:
     """The one-word description of the block that reports show, from `label_block`."""
     rekeyed: NodeId | None = None
     """The hospital for which this block proposes a new key in place of a leaked one."""
+    global_dice: int | None = field(default=None, compare=False)
+    """The candidate's Dice on G in millionths, if hospitals vote on masks by another score."""
 
     @property
     def is_empty(self) -> bool:
