@@ -3,6 +3,7 @@
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
 from tclearn.fl.semantics import LAST_WITH_PAST_RULES
+from tclearn.ledger.audit.coverage import FIRST_RECOMPUTED_FORMAT
 from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.loading.data import cohort_seed, load_timeline, split_cohort
@@ -18,6 +19,9 @@ def split_as_recorded(scenario: Scenario, genesis: Genesis) -> Cohort:
         DataError: The data cannot be read.
         ReportError: They give other rows than the run had.
     """
+    if genesis.format.number < FIRST_RECOMPUTED_FORMAT:
+        # It has no counts, and its digests differ from today's even for the same rows.
+        return split_cohort(scenario)
     recorded = genesis.data
     if scenario.keeps_blocks:
         # These digests need the hospitals' secrets, which a run may have destroyed.
