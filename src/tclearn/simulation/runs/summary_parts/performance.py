@@ -20,7 +20,7 @@ _BASELINE_COLUMNS: Final = tuple(f"baseline_{name}_score" for name in BASELINES)
 SCORE_COLUMNS: Final[Mapping[str, Kind]] = {
     "site": "text",
     "metric": "text",
-    "row_count": "whole",
+    "row_count": "whole or empty",
     **dict.fromkeys((*_COALITION_COLUMNS, *_BASELINE_COLUMNS), "whole or empty"),
 }
 OWN_COLUMNS: Final = {"own": "own_score", "own_with_global": "own_with_global_score"}
