@@ -1,7 +1,6 @@
 study: scores
 fidelity: learning
-# Only measures that differ between cells get a numbered figure, so the results must stay those of the releases.
-scenario: {hospitals: 4, data: {semantics: 4}, model: {kind: logistic}, training: {scheme: fedavg, steps: 5, baselines: none}}
+scenario: {hospitals: 4, model: {kind: logistic}, training: {scheme: fedavg, steps: 5, baselines: none}}
 sweep:
   rounds: [1, 2]
   attack:
