@@ -2,15 +2,15 @@
 
 import shutil
 import tarfile
-from pathlib import Path
 
 import pytest
 
+from tests.support.places import ROOT
 from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
 
-RELEASE = Path(__file__).parents[2] / "releases" / "v0.5.0" / "files.tar.xz"
+RELEASE = ROOT / "tests" / "releases" / "v0.5.0" / "files.tar.xz"
 STUDY = """
 study: small
 scenario: {rounds: 1, hospitals: 4, costs: costs.yaml}
@@ -30,6 +30,8 @@ def study(folder, *words, status=0):
 
 @pytest.fixture
 def project(tmp_path, without_workers):
+    if not RELEASE.exists():
+        pytest.skip("a source distribution has no records")
     folder = tmp_path / "project"
     (folder / "other").mkdir(parents=True)
     with tarfile.open(RELEASE) as archive:
