@@ -8,8 +8,8 @@ The sets are the shared validation set G, the test set T, the public root set, a
 training set and local validation set L. A `Division` says which rows are in which set. A row is
 "reserved" if the source assigns it to G or T, and otherwise `FREE`. A "site" is where a row was
 measured, a "gap" is a missing value, and a "remark" is a warning about the data. `spec` is a
-`TableSpec`, the declared roles of a table's columns. `semantics` holds the compatibility switches
-with which a run of an earlier release is reproduced.
+`TableSpec`, the declared roles of a table's columns. `semantics` says how the release that made a
+stored run read its data.
 """
 
 from .builtin_datasets import breast_cancer

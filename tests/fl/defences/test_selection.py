@@ -7,7 +7,7 @@ import torch
 
 from tclearn.fl.defences.clipping import find_radius
 from tclearn.fl.defences.cost_estimates import estimate_costs
-from tclearn.fl.defences.selection import COST_MAX, compute_costs
+from tclearn.fl.defences.selection import compute_costs
 from tclearn.fl.evaluation.scoring import loss
 from tclearn.fl.models.model import unflatten
 from tclearn.fl.update import l2_norm, l2_norms
@@ -19,12 +19,16 @@ def costs_of(base, updates, decay=0.0):
 
 
 @pytest.mark.parametrize("decay", [0.0, 0.5])
-def test_a_cost_is_the_penalised_loss_of_the_mean_with_the_update_twice(decay):
+def test_a_cost_is_the_loss_that_counting_an_update_twice_adds_to_the_mean(decay):
     base, updates = honest()
-    for update, cost in zip(updates, costs_of(base, updates, decay), strict=True):
+
+    def loss_with(update):
         model = base + torch.stack([*updates, update]).mean(0)
         plain = loss(SPEC, unflatten(SPEC, model), COHORT.global_set)
-        assert cost == pytest.approx(1e6 * (plain + decay / 2 * float(model @ model)), abs=5)
+        return 1e6 * (plain + decay / 2 * float(model @ model))
+
+    for update, cost in zip(updates, costs_of(base, updates, decay), strict=True):
+        assert cost == pytest.approx(loss_with(update) - loss_with(0 * update), abs=5)
 
 
 def test_a_free_intercept_costs_no_penalty():
@@ -34,10 +38,10 @@ def test_a_free_intercept_costs_no_penalty():
     base = torch.zeros_like(updates[0])
     # Equal shifts of all biases change no prediction, so only a penalty could tell them apart.
     inputs = base, updates, COHORT.global_set, 0.5
-    assert compute_costs(spec, *inputs, from_zero=True) == pytest.approx([0, 0, 0], abs=2)
-    estimated = estimate_costs(spec, *inputs, from_zero=True, left_out_count=1)
+    assert compute_costs(spec, *inputs) == pytest.approx([0, 0, 0], abs=2)
+    estimated = estimate_costs(spec, *inputs, left_out_count=1)
     assert estimated == pytest.approx([0, 0, 0], abs=2)
-    assert min(compute_costs(replace(spec, decays_biases=True), *inputs, from_zero=True)) > 100_000
+    assert min(compute_costs(replace(spec, decays_biases=True), *inputs)) > 100_000
 
 
 def test_a_flipped_update_is_the_costliest():
@@ -50,15 +54,13 @@ def test_a_flipped_update_is_the_costliest():
 def test_an_update_that_overflows_every_cost_is_still_the_costliest(factor):
     base, updates = honest()
     *others, huge = costs_of(base, [*updates, torch.full_like(base, factor)], decay=0.1)
-    assert COST_MAX <= min(others) <= max(others) < huge < 2**53
+    assert 0 < min(others) <= max(others) < huge < 2**53
 
 
-def test_counted_from_zero_only_a_harmful_update_has_a_positive_cost():
+def test_only_a_harmful_update_has_a_positive_cost():
     base, updates = honest()
     rows = torch.stack([*updates, 0 * updates[0], -updates[0]])
-    useful, *_, zero, flipped = compute_costs(
-        SPEC, base, rows, COHORT.global_set, 0.0, from_zero=True
-    )
+    useful, *_, zero, flipped = compute_costs(SPEC, base, rows, COHORT.global_set, 0.0)
     assert useful < zero == 0 < flipped
 
 
@@ -71,9 +73,8 @@ def test_the_radius_is_the_lower_median_or_half_of_the_second_largest_norm(norms
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("from_zero", [False, True])
 @pytest.mark.parametrize("length", [1e-6, 1e-5, 1e-4, 1e-2, 1, 1e4, 1e37])
-def test_estimated_costs_leave_out_the_same_updates(length, from_zero):
+def test_estimated_costs_leave_out_the_same_updates(length):
     def list_left_out(costs):
         costliest = sorted(range(len(costs)), key=costs.__getitem__)[-4:]
         return {(index, costs[index] > 0) for index in costliest}
@@ -86,8 +87,8 @@ def test_estimated_costs_leave_out_the_same_updates(length, from_zero):
         updates = length * torch.randn(13, size, generator=rng)
         updates[-3:] = updates[-4]
         inputs = spec, base, updates, COHORT.global_set, 0.01
-        exact = compute_costs(*inputs, from_zero=from_zero)
-        estimated = estimate_costs(*inputs, from_zero=from_zero, left_out_count=4)
+        exact = compute_costs(*inputs)
+        estimated = estimate_costs(*inputs, left_out_count=4)
         assert estimated == pytest.approx(exact, abs=5)
         assert list_left_out(estimated) == list_left_out(exact)
 

@@ -1,7 +1,7 @@
 """Finds the honest hospitals whose updates lost much of their length to clipping.
 
-A selection rule that clips shortens long updates. A hospital with more data takes more training
-steps, so its size alone can make its updates long.
+Loss-based filtering shortens long updates. A hospital with more data takes more training steps,
+so its size alone can make its updates long.
 """
 
 import math
@@ -38,7 +38,7 @@ def measure_shortening(run: StoppedRun) -> Shortening | None:
     scenario, coalition = run.scenario, run.coalition
     plan = coalition.plan
     rule = plan.selection
-    if scenario.selection is None or rule is None or not rule.clips:
+    if scenario.selection is None or rule is None:
         return None
     faulty_count = rule.distrusted_count(len(scenario.hospitals))
     shares = _find_typical_shares(run.outcome.updates, faulty_count)
