@@ -149,19 +149,18 @@ def test_each_stage_agrees_with_pytorch_or_names_the_cause(name):
 
 
 @pytest.mark.parametrize(
-    ("settings", "is_kept"),
+    "settings",
     [
-        ({}, True),
-        ({"privacy": {"epsilon": 8, "level": "record", "sampling": 0.5}}, True),
-        ({"privacy": {"epsilon": 8, "level": "hospital"}}, True),
-        ({"data.semantics": 8}, False),
+        {},
+        {"privacy": {"epsilon": 8, "level": "record", "sampling": 0.5}},
+        {"privacy": {"epsilon": 8, "level": "hospital"}},
     ],
 )
-def test_a_backbone_without_a_gradient_keeps_its_weights(settings, is_kept):
+def test_a_backbone_without_a_gradient_keeps_its_weights(settings):
     run, _ = run_module("no-grad", **settings)
     first, last = (run.model(height=height, allow_code=True).model[1] for height in (0, None))
     assert not last.head.weight.equal(first.head.weight)
-    assert last.layers[0].weight.equal(first.layers[0].weight) == is_kept
+    assert last.layers[0].weight.equal(first.layers[0].weight)
 
 
 def test_a_patient_who_alone_gives_a_layer_a_gradient_leaves_no_trace_in_it(tmp_path):

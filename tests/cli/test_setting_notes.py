@@ -16,6 +16,7 @@ from tclearn.reports.run.report import _read_verdict
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.running import run_study
+from tests.support.old_rules import old_rules_allowed
 from tests.support.program import called
 from tests.support.studies import Here
 from tests.support.study_files import load
@@ -152,10 +153,17 @@ def test_a_frame_names_a_dropped_column_that_it_spells_otherwise(frame):
 
 
 def test_a_comparison_knows_which_lengths_meant_auto():
-    written = {"protocol.vote_timeout": "5 s", "time_limit": "1 h"}
-    earlier = tclearn.run(tiny(semantics=5), settings=written, workers=1)
+    with old_rules_allowed():
+        tclearn.run(tiny(semantics=5), "earlier", workers=1)
+    stored = Path("earlier/scenario.yaml")
+    text = stored.read_text()
+    for key, length in ("vote_timeout", "5 s"), ("time_limit", "1 h"):  # as 0.6.0 stored them
+        assert f"{key}: auto" in text
+        text = text.replace(f"{key}: auto", f"{key}: {length}")
+    stored.write_text(text)
+
     later = tclearn.run(tiny(), settings={"time_limit": "1 h"}, workers=1)
-    rows = compare([earlier, later]).sections["scenario"]
+    rows = compare([tclearn.load_run("earlier"), later]).sections["scenario"]
     assert [row.values for row in rows] == [("5", str(CURRENT_SEMANTICS.number)), ("auto", "1 h")]
 
 

@@ -18,7 +18,7 @@ from tclearn.studies.threshold import defences, measuring
 from tests.support.places import ROOT
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here
-from tests.support.thresholds import UNPROTECTED, keep_attacks, shorten_search
+from tests.support.thresholds import UNPROTECTED, keep_attacks, remove_floor, shorten_search
 
 pytestmark = pytest.mark.slow
 
@@ -164,9 +164,10 @@ def test_a_scenario_in_which_patients_withdraw_gets_its_page_and_its_fork(capsys
 
 
 @pytest.mark.usefixtures("few_runs")
-def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
+def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path, monkeypatch):
+    remove_floor(monkeypatch)
     words = "--set", "training.scheme=sequential", "--set", "rounds=4", "--set", "protocol.name=scp"
-    words += "--set", UNPROTECTED, "--verbose"
+    words += "--set", UNPROTECTED, "--verbose", "--workers", "1"
     done = tclearn(
         "threshold",
         "small.yaml",

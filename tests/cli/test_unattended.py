@@ -25,6 +25,7 @@ from tclearn.studies.threshold.attack_runs import run_plans
 from tclearn.studies.threshold.saved_runs import SAVED_RUNS_FILE
 from tests.support.campaign import tries
 from tests.support.clusters import DASK_WARNINGS, cluster_here
+from tests.support.old_rules import old_rules_allowed
 from tests.support.program import TIME_LIMIT_S, ended, forked, summary, tclearn
 from tests.support.studies import RATES, Here, files
 from tests.support.systems import needs_signals
@@ -151,7 +152,8 @@ def test_a_run_that_cannot_be_continued_says_why():
         assert (done.returncode, files(Path("out"), but=())) == (2, before)
         return done.stderr
 
-    assert tclearn(*RUN, "--set", "data.semantics=12", *RESUME).returncode == 0
+    with old_rules_allowed():
+        assert tclearn(*RUN, "--set", "data.semantics=12", *RESUME).returncode == 0
     assert "data.semantics 12" in refusal()
 
     # It was killed before it had a ledger, or even a scenario.

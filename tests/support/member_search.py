@@ -44,10 +44,10 @@ GOOD_SCORE = 900_000
 class MemberSearch:
     """A breadth-first search from one genesis."""
 
-    def __init__(self, founder_count, semantics, *, has_unlike_sets=False):
+    def __init__(self, founder_count, *, has_unlike_sets=False):
         self._has_unlike_sets = has_unlike_sets
         forge = Forge(founder_count, ROUND_COUNT, quarantine_after=1)
-        body = replace(forge.founding.body, semantics=semantics, review=ReviewRule(1, 1, {}))
+        body = replace(forge.founding.body, review=ReviewRule(1, 1, {}))
         if has_unlike_sets:
             body = replace(body, rule=DECLARED, quorum_sets=self._declare(forge.nodes))
         forge.founded = replace(forge.founding, body=body)

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from tclearn.loading.scenario import iter_files, parse
+from tclearn.simulation.coalition.learning.validation import validator
 from tclearn.studies.running import run_study
 from tclearn.studies.threshold import designs, effort, search
 from tclearn.studies.threshold.attacks import list_roles
@@ -28,10 +29,16 @@ hospitals: 5
 rounds: 5
 model: {kind: logistic}
 """
-UNPROTECTED = "data.semantics=4"
-"""A setting with a known hole for the search to find: the vote has no floor and no step limit."""
+UNPROTECTED = "validation.checks=[global, local]"
+"""A setting with a known hole for the search to find: the vote has no step limit. With
+`remove_floor`, a first leader can ruin the model."""
 
 _controls = {}
+
+
+def remove_floor(monkeypatch):
+    """Accept a first model however low its score is, in this process."""
+    monkeypatch.setattr(validator, "find_floor", lambda *_: 0)
 
 
 def shorten_search(monkeypatch):

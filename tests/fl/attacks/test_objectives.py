@@ -21,12 +21,11 @@ def test_they_equal_those_of_autograd(objective, score, batch):
     torch.testing.assert_close(by_hand(*arguments), by_autograd(*arguments))
 
 
-@pytest.mark.parametrize(("ranks_by_log_odds", "expected"), [(True, 1_000_000), (False, 750_000)])
-def test_attackers_rank_confident_predictions_as_the_voters_do(ranks_by_log_odds, expected):
+def test_attackers_rank_confident_predictions_as_the_voters_do():
     samples = Samples(np.array([[1], [2]], np.float32), np.array([0, 1]))
-    spec = ModelSpec("logistic", 1, 2, ranks_by_log_odds=ranks_by_log_odds)
+    spec = ModelSpec("logistic", 1, 2)
     model = torch.tensor([0.0, 0.0, 0.0, 100.0])  # both risks round to 1
     for measure in by_autograd, by_hand:
-        assert measure(spec, model, samples, "auroc", "loss")[0] == expected
+        assert measure(spec, model, samples, "auroc", "loss")[0] == 1_000_000
     objective = LinearObjective(spec, samples, "auroc", "loss")
-    assert objective.measure(model.double().numpy()[None])[0] == [expected]
+    assert objective.measure(model.double().numpy()[None])[0] == [1_000_000]

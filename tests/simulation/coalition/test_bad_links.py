@@ -102,5 +102,4 @@ def test_lost_requests_are_not_taken_for_a_halt(tmp_path):
             "retransmit": "1 us",
         },
     }
-    assert run(tmp_path / "old", **keys, data={"semantics": 10}).verdicts["termination"] != "held"
-    assert run(tmp_path / "new", **keys).verdicts["termination"] == "held"
+    assert run(tmp_path, **keys).verdicts["termination"] == "held"

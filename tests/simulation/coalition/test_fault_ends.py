@@ -63,9 +63,3 @@ def test_a_silence_that_leaves_no_quorum_never_ends():
     keys = make_keys(PARTNERS, "one silent", 3)
     keys["faults"][0]["hospital"] = [*"ad"]
     assert judge_trial(keys) != "held"
-
-
-def test_the_rules_of_0_12_0_still_leave_silent_partners_behind(tmp_path):
-    keys = make_keys(PARTNERS, "both silent", 2)
-    found = run(tmp_path, data={"source": "breast-cancer", "semantics": 11}, **keys)
-    assert [row.instance for row in found.outcome.instances if not row.ended] == [*"de"]

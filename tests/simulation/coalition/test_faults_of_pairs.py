@@ -1,10 +1,9 @@
-"""Runs that went wrong where two features met. Stored runs keep the old result by its number."""
+"""Runs in which two features meet, each of which could spoil the other."""
 
 import numpy as np
 import pytest
 
 from tclearn.config.user_code.permission import code_allowed
-from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
@@ -14,15 +13,13 @@ from tclearn.simulation.engine.directory import MemoryRun
 
 pytestmark = pytest.mark.slow
 
-OLD_AND_NEW = (2, CURRENT_SEMANTICS.number)
 
-
-def play(folder, text, semantics, *settings):
+def play(folder, text, *settings):
     scenario = parse(
         "scenario: pair\nsignature: Ed25519" + text,
         "pair.yaml",
         folder,
-        [f"data.semantics={semantics}", "training.baselines=none", *settings],
+        ["training.baselines=none", *settings],
     )
     with code_allowed(True):
         coalition = bootstrap(scenario)
@@ -61,9 +58,8 @@ def test_auto_lets_a_slow_attacker_take_two_points_of_a_large_g(tmp_path):
     a, b, noise = np.random.default_rng(1).normal(size=(3, 8000))
     write_table(tmp_path, a=a, b=b, ill=a + b + 0.3 * noise > 0)
     (tmp_path / "drift.py").write_text(DRIFT)
-    runs = [accepted_scores(play(tmp_path, SLOW_DRIFT, each)) for each in OLD_AND_NEW]
-    old, new = (max(np.maximum.accumulate(scores) - scores) for scores in runs)
-    assert new <= 20_000 < old
+    scores = accepted_scores(play(tmp_path, SLOW_DRIFT))
+    assert max(np.maximum.accumulate(scores) - scores) <= 20_000
 
 
 ONLY_WOMEN = """
@@ -86,10 +82,9 @@ def test_a_column_that_is_constant_at_one_hospital_leaves_batch_norm_working(tmp
     male, (age, noise) = rng.integers(2, size=2400) * (site > 0), rng.normal(size=(2, 2400))
     write_table(tmp_path, site=site, male=male, age=age, ill=male + 2 * age + noise / 2 > 0.3)
     (tmp_path / "net.py").write_text(NET)
-    old, new = (accepted_scores(play(tmp_path, ONLY_WOMEN, each)) for each in OLD_AND_NEW)
-    assert len(old) < 3
-    assert len(new) == 6
-    assert new[-1] > 900_000
+    scores = accepted_scores(play(tmp_path, ONLY_WOMEN))
+    assert len(scores) == 6
+    assert scores[-1] > 900_000
 
 
 NOISY_ROUNDS = """
@@ -106,9 +101,7 @@ faults: [{kind: poison, hospital: last, attack: gaussian, sigma: 1000}]
 @pytest.mark.parametrize(("first", "last"), [(2, 2), (1, 1), (2, 5)])
 def test_fedadam_learns_on_after_rounds_of_noise(tmp_path, first, last):
     rounds = f"faults.0.from_round={first}", f"faults.0.until_round={last}"
-    old, new = (play(tmp_path, NOISY_ROUNDS, each, *rounds).on_test for each in OLD_AND_NEW)
-    assert old.coalition < 700_000
-    assert new.coalition > 790_000
+    assert play(tmp_path, NOISY_ROUNDS, *rounds).on_test.coalition > 790_000
 
 
 SEARCH = """
@@ -134,6 +127,6 @@ faults: [{kind: poison, hospital: last-1, attack: sign-flip, factor: 20, from_ro
 def test_the_search_finds_a_poisoner_in_a_task_without_classes(tmp_path, task):
     a, b, noise = np.random.default_rng(1).normal(size=(3, 1500))
     write_table(tmp_path, a=a, b=b, y=2 * a + b + 0.3 * noise)
-    outcome = play(tmp_path, SEARCH + task, CURRENT_SEMANTICS.number)
+    outcome = play(tmp_path, SEARCH + task)
     assert len(accepted_scores(outcome)) == 4
     assert "hospital-4" not in outcome.rounds[-1].authors

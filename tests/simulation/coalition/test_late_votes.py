@@ -51,20 +51,15 @@ LATE = {
 
 @pytest.mark.parametrize("keys", LATE.values(), ids=LATE)
 def test_hospitals_that_were_away_reach_the_end(tmp_path, keys):
-    played = run(tmp_path / "new", **keys)
+    played = run(tmp_path, **keys)
     assert ended(played) == set(keys["hospitals"])
     check_harmless(played)
-    assert ended(run(tmp_path / "old", **keys, data={"semantics": 10})) < ended(played)
 
 
 @pytest.mark.parametrize("keys", LATE.values(), ids=LATE)
 def test_hospitals_that_were_away_decide_every_slot_of_a_trial(keys):
-    def count_decisions(trial):
-        return set(map(len, run_trial(trial).decisions.values()))
-
     trial = build_trial(parse(json.dumps({"scenario": "late", **keys}), "late.yaml"))
-    assert count_decisions(trial) == {2}
-    assert 0 in count_decisions(replace(trial, semantics=10, time_limit_us=60_000_000))
+    assert set(map(len, run_trial(trial).decisions.values())) == {2}
 
 
 def test_a_hospital_does_not_work_for_the_slots_that_it_has_fetched(tmp_path):

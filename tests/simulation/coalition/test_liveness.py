@@ -8,6 +8,7 @@ from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.accounts import LEADERLESS
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.state import leadership
 from tclearn.simulation.coalition.state.leadership import NEEDED_LEADER
 from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.measurements.warnings import list_warnings
@@ -17,7 +18,6 @@ from tests.support.engine import MADE_BY, crash, run
 pytestmark = pytest.mark.slow
 
 H1, H2, H3, H4 = (f"hospital-{number}" for number in range(1, 5))
-OF_0_10 = {"data": {"semantics": 9}}
 REJECTED_THREE = {"kind": "poison", "hospital": [1, 2, 3], "attack": "nan"}
 
 
@@ -49,10 +49,12 @@ def test_the_leave_of_a_needed_leader_is_rejected(tmp_path):
     assert not played.report.findings
 
 
-@pytest.mark.parametrize(("keys", "reason"), [({}, ""), (OF_0_10, LEADERLESS)])
-def test_learning_alone_stops_even_without_a_leader(keys, reason):
+@pytest.mark.parametrize(("keeps_leaders", "reason"), [(True, ""), (False, LEADERLESS)])
+def test_learning_alone_stops_even_without_a_leader(monkeypatch, keeps_leaders, reason):
+    if not keeps_leaders:
+        monkeypatch.setattr(leadership, "_has_enough_leaders", lambda _: True)
     faults = [REJECTED_THREE, {"kind": "silence", "hospital": 4}]
-    outcome = learn(*found(rounds=8, faults=faults, **keys), slots_max=100)
+    outcome = learn(*found(rounds=8, faults=faults), slots_max=100)
     assert outcome.reason == reason
     assert len(outcome.rounds) < 100
 
@@ -86,8 +88,7 @@ HELD_FOR_EVER = {
 
 @pytest.mark.parametrize("keys", [MISSED_END, HELD_FOR_EVER], ids=["missed", "held"])
 def test_an_overdue_hospital_asks_although_no_fault_loses_messages(tmp_path, keys):
-    assert play(tmp_path / "old", **keys | OF_0_10).verdicts["termination"] == "violated"
-    assert play(tmp_path / "new", **keys).verdicts["termination"] == "held"
+    assert play(tmp_path, **keys).verdicts["termination"] == "held"
 
 
 def test_a_hospital_answers_once_its_silence_is_over(tmp_path):
@@ -102,18 +103,6 @@ def test_a_halt_is_found_once_all_have_asked_in_vain(tmp_path):
     played = play(tmp_path, faults=[crash(H3, 0), crash(H4, 0)], time_limit="15 s")
     assert played.outcome.ending is Ending.FINISHED
     assert played.verdicts["termination"] == "violated"
-
-
-def test_without_an_overdue_slot_the_events_are_those_of_0_10(tmp_path):
-    """The digests differ, because the genesis states the semantics."""
-    faults = [crash(H2, 0, 6_000_000), {"kind": "bias", "hospital": 3, "verdict": "accept"}]
-    keys = {"faults": faults, "signature": "ML-DSA-65"}  # only its times are the same in both
-    runs = play(tmp_path / "old", **keys, **OF_0_10), play(tmp_path / "new", **keys)
-    old, new = (
-        [(line["time_us"], line["at"], line["event"]) for line in played.trace] for played in runs
-    )
-    assert new == old
-    assert runs[0].outcome.traffic == runs[1].outcome.traffic
 
 
 def test_the_monitor_waits_until_opposed_requests_are_given_up(tmp_path):

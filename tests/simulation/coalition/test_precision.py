@@ -26,10 +26,9 @@ LARGE = ModelSpec("logistic", 5000, 2)
         ("training.precision=auto", LARGE, False),
         ("training.precision=float64", LARGE, True),
         ("training.precision=float32", SMALL, False),
-        ("data.semantics=8", SMALL, False),
     ],
 )
-def test_auto_takes_float64_for_new_runs_of_up_to_ten_thousand_parameters(setting, model, expected):
+def test_auto_takes_float64_for_up_to_ten_thousand_parameters(setting, model, expected):
     assert is_portable(load("honest", [setting]), model) is expected
 
 

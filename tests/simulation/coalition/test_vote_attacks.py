@@ -1,4 +1,4 @@
-"""Attackers who know the vote ruin the model under the earlier rules, and no longer do."""
+"""Attackers who know the vote cannot ruin the model."""
 
 import runpy
 import shutil
@@ -52,9 +52,9 @@ def test_a_reported_attack_costs_little(tmp_path, monkeypatch, case, least_perce
     monkeypatch.chdir(shutil.copytree(ROOT / "tests/cases/vote", tmp_path / "vote"))
     runpy.run_path("knows_g.py", run_name="__main__")
     with allowed():
-        scenarios = [load(f"{case}.yaml", [f"data.semantics={each}"]) for each in (4, 5)]
-        before, after = (learn(each, bootstrap(each)).on_test.coalition for each in scenarios)
-    assert before < least_percent * 10_000 <= after
+        scenario = load(f"{case}.yaml")
+        outcome = learn(scenario, bootstrap(scenario))
+    assert outcome.on_test.coalition >= least_percent * 10_000
 
 
 @pytest.mark.parametrize(("goal", "leaders"), [("freeze", [1, 2]), ("harm", [2, 3])])

@@ -10,6 +10,7 @@ from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.simulation.engine.findings import Status
+from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.overdue import UNHEARD, count_attempts
 
 
@@ -41,20 +42,20 @@ def judge(trial):
     [("scp", 7, MISSED_VOTES), ("scp", 4, [cut([4], [1, 2])]), ("majority", 10, CHAIN_OF_THREE)],
 )
 def test_an_overdue_hospital_gets_the_decision_from_a_peer(protocol, count, faults):
-    trial = make_trial(protocol, count, faults)
-    assert judge(replace(trial, semantics=9)) is not Status.HELD
-    assert judge(trial) is Status.HELD
+    assert judge(make_trial(protocol, count, faults)) is Status.HELD
 
 
 def test_a_halt_is_shown_once_all_have_asked_in_vain():
     assert judge(make_trial("majority", 4, [cut([1, 2], [3, 4])])) is Status.VIOLATED
 
 
-def test_over_sound_links_a_hospital_asks_once_about_peers_that_never_speak():
+def test_over_sound_links_a_hospital_asks_once_about_peers_that_never_speak(monkeypatch):
     trial = make_trial("majority", 4, [{"kind": "crash", "hospital": [3, 4]}])
-    unasked = run_trial(replace(trial, semantics=10))
+    asked = run_trial(trial)
+    monkeypatch.setattr(Host, "_watch_slot", lambda *_: None)
+    unasked = run_trial(trial)
     # Two hospitals each ask three peers, of which one answers.
-    assert run_trial(trial).message_count == unasked.message_count + 2 * (3 + 1)
+    assert asked.message_count == unasked.message_count + 2 * (3 + 1)
 
 
 @pytest.mark.parametrize("protocol", ["scp", "pbft", "majority"])
@@ -64,7 +65,6 @@ def test_a_hospital_asks_again_where_a_link_gives_messages_up(protocol):
     # Late verdicts could split the single votes of `majority`, which is a true halt.
     mode = "bare" if protocol == "majority" else "judged"
     trials = [replace(trial, mode=mode, seed=seed) for seed in range(8)]
-    assert {judge(replace(each, semantics=10)) for each in trials} != {Status.HELD}
     assert set(map(judge, trials)) == {Status.HELD}
 
 

@@ -38,9 +38,8 @@ def test_a_split_forks_whichever_leaders_the_names_draw(hospitals, protocol, lia
         (TEN, {"rule": "2/3"}, {"faulty": 3}),
         (9, {"rule": "1/2", "vote_timeout": "5 s"}, {}),
         (9, {"rule": "1/2", "name": "pbft"}, {}),
-        (9, {"rule": "1/2"}, {"data": {"semantics": 9}}),
     ],
-    ids=["early leader", "too few liars", "written", "pbft", "earlier release"],
+    ids=["early leader", "too few liars", "written", "pbft"],
 )
 def test_other_splits_keep_their_timeout(hospitals, protocol, keys):
     assert build_split(hospitals, protocol, **keys).waits.verdict_us == TrialTimeouts().verdict_us

@@ -1,7 +1,6 @@
 """The protocols in examples/: thresholds where theory has them, and a planted bug that is found."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -84,10 +83,9 @@ def test_who_crashes_takes_up_where_it_stopped(protocol: str) -> None:
 
 @pytest.mark.parametrize("count", [4, 7])
 def test_linear_hotstuff_sends_a_linear_number_of_messages(count: int) -> None:
-    """Four phases go to the leader and back. Up to 0.9.0, `new-view` also went to all."""
+    """Four phases go to the leader and back."""
     trial = Trial(coalition(count), f"{EXAMPLES}/hotstuff.py:Linear")
     assert run(trial).message_count == 8 * (count - 1)
-    assert run(replace(trial, semantics=8)).message_count == (8 + count) * (count - 1)
 
 
 def explored(name: str, cases: int) -> TwinsResult:

@@ -5,7 +5,6 @@ from types import SimpleNamespace
 import pytest
 
 from tclearn.analysis.exploration.halting import ONLY_ONCE_SILENT
-from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.simulation.coalition import accounts
 from tclearn.simulation.coalition.evaluation import HeldOutScores
 from tclearn.simulation.coalition.learning.setup import privacy
@@ -81,7 +80,7 @@ def test_the_details_of_lost_rounds_keep_the_words_that_replays_compare():
 @pytest.mark.parametrize(("local", "sets"), [([], "G"), ([0], "G and L")])
 def test_what_privacy_does_not_cover_keeps_the_words_that_replays_compare(local, sets):
     scenario = SimpleNamespace(
-        data=SimpleNamespace(behaviour=SEMANTICS[10], files=["a.csv"]),
+        data=SimpleNamespace(files=["a.csv"]),
         keeps_blocks=True,
         notices=[privacy.Unlearn.model_construct()],
         faults=[privacy.Poison.model_construct()],

@@ -91,8 +91,6 @@ REMEDIES = [
     (HALT + UNLIKE_TRUST, "'protocol.name: scp'", "protocol.name: scp"),
     (BUCKETS, "more hospitals", "hospitals: 12"),
     (BUCKETS, "arguments.size", "combination.arguments.size: 1"),
-    (SCORE + "data.semantics: 5", "set it to 7", "data.semantics: 7"),
-    (SCORE + "data.semantics: 6", "set it to 7", "data.semantics: 7"),
     (
         HALT + "scenario.expect: fork",
         "own 'expect'",

@@ -23,7 +23,6 @@ AVERAGED = SHARE + "training: fedavg\n"
         (SHARE + "sweep: {validation.epsilon_global: [0 %, 5 %]}", "learning"),
         (SHARE + "sweep: {training: [fedavg, sequential]}", "protocol"),
         (SHARE + "data.partition: dirichlet\nsweep: {data.alpha: [1, 10]}", "learning"),
-        (SHARE + "sweep: {data.semantics: [9, 10]}", "protocol"),
         (SHARE + "sweep: {ledger.checkpoint_every: [1, 2]}", "protocol"),
         (AVERAGED + POISON, "learning"),
         (AVERAGED + "faulty: {count: [0, 1], fault: sign-flip}", "learning"),
