@@ -21,7 +21,7 @@ HISTORY = re.compile(
     r"|\b(measured|figures?|tables?|baselines) (of|from|with|under) (an )?earlier release",
     re.IGNORECASE,
 )
-HISTORIES = {"CHANGELOG.md", "upgrading.md", "ledger-format.md"}
+HISTORIES = {"CHANGELOG.md", "ledger-format.md"}
 """The pages that may name old releases, and numbers of `data.semantics`."""
 
 
