@@ -1,5 +1,7 @@
 """The digest of the tensors that a model needs besides its weights, such as pretrained layers."""
 
+from collections.abc import Mapping
+
 import torch
 
 from tclearn.crypto.digest import Digest, digest, sha256
@@ -17,7 +19,12 @@ def frozen_digest(spec: ModelSpec) -> Digest | None:
     # The module for scoring has been through eval(), which may change frozen tensors.
     tensors = list_tensors(net.template.original if net.follows_pytorch else net.module)
     weights = dict(net.shapes)
-    rows = [_describe(name, tensors[name]) for name in sorted(tensors.keys() - weights.keys())]
+    return digest_frozen_tensors({name: tensors[name] for name in tensors.keys() - weights.keys()})
+
+
+def digest_frozen_tensors(tensors: Mapping[str, torch.Tensor]) -> Digest | None:
+    """Return what `frozen_digest` gives for a model with these frozen tensors."""
+    rows = [_describe(name, tensors[name]) for name in sorted(tensors)]
     return digest("tclearn/frozen/v1", rows) if rows else None
 
 

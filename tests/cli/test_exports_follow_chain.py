@@ -29,6 +29,12 @@ def result(done):
     return one_object(done.stdout)
 
 
+def claim(done):
+    """The result of `check-model` for a watermarked model, which no block has."""
+    assert done.returncode == 3, done.stderr
+    return one_object(done.stdout)
+
+
 def test_a_newcomer_is_a_member_and_a_leaver_is_none(tmp_path):
     join = "{kind: join, hospital: 1, from_round: 2}"
     leave = "{kind: leave, hospital: 2, from_round: 3}"
@@ -40,7 +46,7 @@ def test_a_newcomer_is_a_member_and_a_leaver_is_none(tmp_path):
 
     assert result(call("export-model run --for hospital-1 --out a --json"))["registration"] == 1
     assert result(call(f"{EMBED} hospital-1 --out b --json"))["registration"] == 2
-    assert result(call(f"check-model b {GENESIS} --json"))["signer"] == "hospital-1"
+    assert claim(call(f"check-model b {GENESIS} --json"))["signer"] == "hospital-1"
     assert result(call("watermark extract b --key key --run run --json"))["owner"] == "hospital-1"
 
     # The notices took slots, but no rounds.
@@ -54,7 +60,7 @@ def test_a_replaced_key_signs_nothing_and_its_cards_are_not_authentic(tmp_path, 
     result(call("export-model run --json"))
     assert result(call(f"check-model run.safetensors {GENESIS} --json"))["signer"] == "hospital-2"
     result(call(f"{EMBED} hospital-1 --out marked --json"))
-    assert result(call(f"check-model marked {GENESIS} --json"))["signer"] == "hospital-1"
+    assert claim(call(f"check-model marked {GENESIS} --json"))["signer"] == "hospital-1"
 
     scenario = api.load_run(tmp_path / "run").scenario
     thief = Signer("hospital-1", voting_key(scenario, scenario.seed, "hospital-1"))
@@ -98,7 +104,7 @@ def test_a_marked_model_keeps_the_height_of_its_original(tmp_path):
     call = make_run(tmp_path, settings=["rounds=2"])
     call("export-model run --height 1")
     assert call(f"{EMBED} hospital-1 --out marked").stderr == ""
-    assert result(call(f"check-model marked {GENESIS} --json"))["height"] == 1
+    assert claim(call(f"check-model marked {GENESIS} --json"))["height"] == 1
 
 
 def test_a_watermark_trains_on_the_rows_that_the_ledger_says_remain(tmp_path, monkeypatch):

@@ -85,8 +85,8 @@ def test_a_model_is_what_its_card_says(own: Path, tmp_path: Path) -> None:
     genesis = ("--genesis", own / "run" / "ledger" / "hospital-1" / "00000000.seg")
     copy = own / "hospital-2.safetensors"
     status, out, err = called("check-model", copy, *genesis)
-    assert status == 0, err
-    assert ", the copy for hospital-2; signed by hospital-1" in out
+    assert status == 3, err
+    assert ", the copy for hospital-2" in out
     other = own / "hospital-3.safetensors"
     shutil.copy(
         other.with_name(other.name + ".card.json"), copy.with_name(copy.name + ".card.json")

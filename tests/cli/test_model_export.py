@@ -89,7 +89,7 @@ def test_onnx_scores_measured_patients_as_the_run_scores_prepared_ones(place):
     signed = json.loads(b64decode(card["payload"]))["predicate"]["preprocessing"]
     assert metadata == {"input": "measured", **signed}
     genesis = place / "run" / "ledger" / "hospital-1" / "00000000.seg"
-    assert called("check-model", place / "copy.onnx", "--genesis", genesis)[0] == 0
+    assert called("check-model", place / "copy.onnx", "--genesis", genesis)[0] == 3
 
 
 def test_the_model_of_a_run_reads_a_frame_like_its_training_data(place):

@@ -76,7 +76,9 @@ SeedOption = Annotated[str | None, typer.Option(metavar="N", help="Short for --s
 QuietOption = Annotated[bool, typer.Option("--quiet", "-q", help="Print errors only.")]
 VerboseOption = Annotated[bool, typer.Option("--verbose", help="Print every detail.")]
 GenesisOption = Annotated[
-    Path, typer.Option(help="The first .seg file of a replica that you trust."), MAY_BE_PACKED
+    Path,
+    typer.Option(help="A replica that you trust: its folder, or its first .seg file."),
+    MAY_BE_PACKED,
 ]
 WorkersOption = Annotated[
     int | None,

@@ -9,14 +9,21 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.crypto.digest import sha256
+from safetensors.torch import load as load_tensors
+
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.errors import TensorFileError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.tensors import tensor_digest
+from tclearn.crypto.tensors import read_tensors, tensor_digest
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.models.model import ModelSpec, Weights, read_model_spec, to_bytes
+from tclearn.fl.models.frozen import digest_frozen_tensors
+from tclearn.fl.models.model import ModelSpec, Weights, read_model_spec, to_bytes, without_extras
 from tclearn.fl.watermarking.weight_import import import_weights
+from tclearn.ledger.audit.target import BLOBS_FOLDER
+from tclearn.ledger.errors import BlobError, StoreError
+from tclearn.ledger.evidence.reading import read_trusted_chain, read_trusted_state
 from tclearn.ledger.state import ChainState
-from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
+from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, BlobStore
 from tclearn.ledger.storage.durability import read_regular
 from tclearn.simulation.runs.reading.models import RecordedModel
 
@@ -52,6 +59,8 @@ class Card:
     """Whether the chain shows that a rollback or a recall has withdrawn the model."""
     has_retired_key: bool = False
     """Whether the signer has since rotated the key that signed it."""
+    doubt: str | None = None
+    """Why the file could not be compared with its block, and how to check it; None if it was."""
 
 
 def sign_model_card(
@@ -61,6 +70,8 @@ def sign_model_card(
     signer: Signer,
     preprocessing: Mapping[str, Any] | None,
     cut_off: Mapping[str, Any] | None,
+    *,
+    is_exact: bool = True,
 ) -> bytes:
     """Return the card of an exported model, signed with a member's voting key.
 
@@ -69,6 +80,7 @@ def sign_model_card(
         member: The recipient of the copy; None for the recorded model itself.
         preprocessing: The `description` of the run's `ModelInputs`; None if unknown.
         cut_off: The result of `serving.find_cut_off`.
+        is_exact: False if a watermark or a custom module has changed the recorded tensors.
     """
     weights = next(iter(files.values()))
     predicate = {
@@ -76,6 +88,7 @@ def sign_model_card(
         "height": source.height,
         "recorded": source.chain.model.tensors.hex(),
         "tensors": tensor_digest(weights).hex(),
+        "exact": is_exact,
         "member": member,
         "preprocessing": preprocessing,
         "cut_off": cut_off,
@@ -104,17 +117,19 @@ def _read(path: Path) -> bytes:
         raise MarkError(f"cannot read {path}: {error.strerror}") from None
 
 
-def verify_card(path: Path, chain: ChainState) -> Card:
-    """Return the card of a model, if a member signed it and its digest matches the file.
+def verify_card(path: Path, ledger: Path) -> Card:
+    """Return the card of a model, if a member signed it for this file, and its block agrees.
 
     Args:
         path: The model; its card is stored next to it.
-        chain: The newest known state of the chain that accepted the model.
+        ledger: A trusted replica, or its first segment.
 
     Raises:
-        CardError: The card is forged, has a lost key, or belongs to another file or chain.
+        CardError: The card is forged, has a lost key, or belongs to another file, chain or model.
         MarkError: A file cannot be read.
+        StoreError: The ledger cannot be read.
     """
+    chain = read_trusted_chain(ledger)
     card, file = card_path(path), _read(path)
     if path.suffix == ".onnx" and not card.exists():  # one card covers both files of an export
         card = card_path(path.with_suffix(".safetensors"))
@@ -142,7 +157,7 @@ def verify_card(path: Path, chain: ChainState) -> Card:
             f"{path} was changed: expected SHA-256 {', '.join(subject.values())}, found {digest}"
         )
     height, member = predicate.get("height"), predicate.get("member")
-    if type(height) is not int or not isinstance(member, str | None):
+    if type(height) is not int or height < 0 or not isinstance(member, str | None):
         raise CardError(f"{card} does not identify its model")
     return Card(
         signer=signer,
@@ -150,7 +165,64 @@ def verify_card(path: Path, chain: ChainState) -> Card:
         member=member,
         is_withdrawn=_is_withdrawn(height, predicate.get("recorded"), chain),
         has_retired_key=statement.key != keys[signer][0],
+        doubt=_compare_with_block(path, file, predicate, ledger, chain),
     )
+
+
+def _compare_with_block(
+    path: Path, file: bytes, predicate: Mapping[str, Any], ledger: Path, chain: ChainState
+) -> str | None:
+    """Return the `doubt` of a card; raise a `CardError` if its block contradicts it."""
+    height = predicate["height"]
+    state = read_trusted_state(ledger, chain, height)
+    if state is None:
+        return (
+            f"the given ledger ends at height {chain.height}; to check the claim, give --genesis "
+            "the folder of a whole replica"
+        )
+    recorded = state.model
+    contradiction = f"{path} is not a model that the ledger accepted at height {height}"
+    if state.models[-1].height != height or predicate.get("recorded") != recorded.tensors.hex():
+        raise CardError(contradiction)
+    try:
+        if tensor_digest(file) == recorded.tensors:
+            return None
+    except TensorFileError:
+        return (
+            "only a .safetensors file can be compared with a block; to check the claim, check that "
+            "file of the export, and compare the predictions of both"
+        )
+
+    # The digest in a block also covers the state of a server optimiser or of a rule.
+    replica = ledger.resolve() if ledger.is_dir() else ledger.resolve().parent
+    try:
+        weights = without_extras(BlobStore(replica.parent.parent / BLOBS_FOLDER).get(recorded.file))
+    except (BlobError, StoreError):
+        weights = None
+    if weights is not None and _is_completion(file, weights, state.genesis.frozen):
+        return None
+    # Cards of releases up to 0.14.0 do not say whether their model has an owner's watermark.
+    if predicate.get("member") is not None or predicate.get("exact") is not True:
+        return (
+            "its tensors are not the block's, as in a watermarked copy or the state of a custom "
+            "module; to check the claim, ask for the recorded model (tclearn export-model RUN "
+            f"--height {height}), check that, and compare the predictions of both"
+        )
+    if weights is None and len(file) < recorded.size_bytes:
+        return (
+            "the block's model holds more than weights, and its file is not here; to check the "
+            f"claim, give --genesis a replica in a run or shared copy with readable {BLOBS_FOLDER}/"
+        )
+    raise CardError(contradiction)
+
+
+def _is_completion(file: bytes, weights: bytes, frozen: Digest | None) -> bool:
+    """Whether a file has these weights, and beyond them at most the committed frozen tensors."""
+    tensors = {entry.name: entry for entry in read_tensors(file)}
+    if any(tensors.pop(entry.name, None) != entry for entry in read_tensors(weights)):
+        return False
+    loaded = load_tensors(file) if tensors else {}
+    return not tensors or digest_frozen_tensors({name: loaded[name] for name in tensors}) == frozen
 
 
 def _is_withdrawn(height: int, tensors: object, chain: ChainState) -> bool:

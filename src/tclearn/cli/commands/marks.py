@@ -92,30 +92,35 @@ def _warn(warnings: Sequence[str]) -> list[str]:
 
 @command(
     commands,
-    "check-model model.safetensors --genesis runs/quickstart/ledger/hospital-1/00000000.seg",
+    "check-model model.safetensors --genesis runs/quickstart/ledger/hospital-1",
 )
 def check_model(model: ModelArgument, genesis: GenesisOption) -> Output:
-    """Verify an exported model against its signed card.
+    """Verify an exported model against its signed card, and against the block that the card names.
 
-    Exit status: 0 authentic, 1 the model was changed or the card is forged, 2 usage or I/O.
+    Exit status: 0 authentic, 1 the model was changed or the card is false, 2 usage or I/O, 3 the
+    card is signed, but the model cannot be compared with its block.
     """
     from tclearn.analysis.watermarking.cards import verify_card
     from tclearn.analysis.watermarking.errors import CardError
-    from tclearn.ledger.evidence.reading import read_trusted_chain
 
     try:
-        card = verify_card(model, read_trusted_chain(genesis))
+        card = verify_card(model, genesis)
     except CardError as error:
         return Output(
             [(bad("not authentic"), f": {error}")], {"sound": False, "reason": str(error)}, 1
         )
     copy = "" if card.member is None else f", the copy for {card.member}"
-    claim = f"{model} is the model accepted at height {card.height}{copy}; signed by {card.signer}"
+    claim = f"{model} is the model accepted at height {card.height}{copy}"
     data = {"sound": True, "signer": card.signer, "height": card.height, "member": card.member}
     warnings = ["the coalition has since withdrawn this model"] if card.is_withdrawn else []
     if card.has_retired_key:
         warnings.append(f"{card.signer} has since rotated the key that signed the card")
-    return Output([(good("sound"), f": {claim}")], data, notes=_warn(warnings))
+    if card.doubt is not None:
+        text = f": the card is one hospital's claim: {card.signer} says that {claim}"
+        data |= {"sound": None, "reason": card.doubt}
+        return Output([(bad("unconfirmed"), text), card.doubt], data, 3, notes=_warn(warnings))
+    text = f": {claim}; signed by {card.signer}"
+    return Output([(good("sound"), text)], data, notes=_warn(warnings))
 
 
 @command(
