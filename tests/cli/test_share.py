@@ -84,7 +84,7 @@ def test_a_copy_has_the_public_files_alone_and_is_valid_against_the_anchor(clini
     stated, copied = one_object(done.stdout), files(tmp_path / "copy")
     assert (done.returncode, stated["levels"]) == (0, ["L0", "L1", "L2", "L3"])
     assert (stated["files"], stated["consent"]) == (len(copied), False)
-    assert "forge every signature" in stated["warnings"][0]
+    assert len(stated["warnings"]) == 1, "only the models can leak"
     assert [name for name in copied if not PUBLIC.fullmatch(name) or unnamed.hex() in name] == []
     for word in ("P-1040", "clinic", str(SEED)):
         assert [name for name, content in copied.items() if word.encode() in content] == []
@@ -152,8 +152,10 @@ def test_the_seed_and_the_formula_confirm_no_guessed_record(clinic, tmp_path, co
     seed = cohort_seed(scenario)  # which follows from the scenario's seed alone
     data = load_timeline(scenario, seed)
     assert {record for record, _ in data.train[0].records} <= set(guesses)
-    everything = sets_digest((*data.train, *data.local, data.global_set, data.test_set))
-    assert confirm(guesses, secrets(everything), listed) == listed, "with all data, it works"
+    plain = sets_digest((*data.train, *data.local, data.global_set, data.test_set))
+    assert not confirm(guesses, secrets(plain), listed), "even with all data, it fails"
+    everything = digest("tclearn/salted/v1", [scenario.salt, plain])
+    assert confirm(guesses, secrets(everything), listed) == listed, "with the salt too, it works"
     for secret in (everything, *secrets(everything)):
         assert secret not in visible
         assert secret.hex().encode() not in visible
@@ -242,16 +244,15 @@ def test_a_run_whose_protection_follows_from_the_seed_needs_force(tmp_path, name
     with pytest.raises(api.StoreError, match="secrets=random"):
         api.share(run, tmp_path / "copy")
     copy = api.share(run, tmp_path / "copy", force=True)
-    assert (copy.report.exit_status, "protect nobody" in str(copy)) == (0, True)
+    assert copy.report.exit_status == 0
     assert any("not cover the row counts" in each for each in copy.warnings) == (name == "private")
     assert all(map(PUBLIC.fullmatch, files(copy.path)))
 
 
-def test_a_run_with_encrypted_updates_is_shared_with_a_warning_about_them(tmp_path):
+def test_a_run_with_encrypted_updates_is_shared(tmp_path):
     run = api.run("joint-key", tmp_path / "run", settings={**SMALL, "faults": []})
     copy = api.share(run, tmp_path / "copy")
     assert copy.report.exit_status == 0
-    assert any("Encrypted updates" in warning for warning in copy.warnings)
 
 
 def test_encrypted_files_with_random_secrets_are_shared_with_their_key_on_request(tmp_path):

@@ -37,6 +37,11 @@ def source_digest(data: DataSection, path: Path) -> Digest:
     return source_input(data, path).pin()
 
 
+def salt_digest(plain: Digest, salt: str | None) -> Digest:
+    """Return a digest of patients' data that confirms no guess without the scenario's `salt`."""
+    return plain if salt is None else digest("tclearn/salted/v1", [salt, plain])
+
+
 def source_input(data: DataSection, path: Path) -> Input:
     """Describe one of `data.files` with all that belongs to it."""
     if data.folders:

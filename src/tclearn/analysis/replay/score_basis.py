@@ -1,11 +1,17 @@
 """Identifies the metric and the patients behind each score of a run."""
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from typing import TypeAlias
 
+from tclearn.crypto.digest import Digest
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult, find_chain
+from tclearn.simulation.runs.stored.plain_digests import read_plain_digests
+
+_SetDigests: TypeAlias = tuple[Digest, frozenset[Digest]]
+"""The unsalted digests of the shared validation set, and of the local ones."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,30 +28,57 @@ class ScoreBasis:
     """The key for the loss on the shared validation set G."""
 
 
-def find_score_basis(run: RunResult) -> ScoreBasis:
-    """Identify patients by what the run recorded, because its data file may have changed since."""
+def find_score_bases(runs: Sequence[RunResult]) -> list[ScoreBasis]:
+    """Identify patients by what the runs recorded, because a data file may have changed since."""
+    # A digest covers the prepared features, which can differ between releases for equal patients.
+    digests_by_split: dict[Hashable, _SetDigests] = {}
+    bases = []
+    for run in runs:
+        digests = _read_digests(run)
+        if digests is None:
+            bases.append(ScoreBasis())
+            continue
+        test_rows = _list_test_rows(run)
+        if run.scenario.data.files and test_rows is not None:
+            digests = digests_by_split.setdefault((_describe_split(run), test_rows), digests)
+        global_set, local_sets = digests
+        voted_score = run.scenario.validation.score
+        # The ledger has no digest of T. That of G stands for the table that its rows belong to.
+        on_test = None if test_rows is None else (name_test_metric(run), global_set, test_rows)
+        bases.append(
+            ScoreBasis(
+                on_global=(voted_score, global_set),
+                on_local=(voted_score, local_sets),
+                on_test=on_test,
+                of_loss=(run.scenario.task, global_set),
+            )
+        )
+    return bases
+
+
+def _read_digests(run: RunResult) -> _SetDigests | None:
     reference = find_chain(run)
     if reference is None or reference.state is None:
-        return ScoreBasis()
-    genesis = reference.state.genesis
-    if genesis.data.blocks is not None:  # sets in blocks change during a run
-        return ScoreBasis()
-    global_set = genesis.data.global_set
-    local_sets = frozenset(hospital.local for hospital in genesis.data.hospitals)
+        return None
+    data = reference.state.genesis.data
+    if data.blocks is not None:  # sets in blocks change during a run
+        return None
+    plain = read_plain_digests(run.path, run.scenario.salt)
+    local_sets = frozenset(plain.get(each.local, each.local) for each in data.hospitals)
+    return plain.get(data.global_set, data.global_set), local_sets
 
-    # The ledger has no digest of T. That of G stands for the table in which its rows are counted.
-    on_test = None
+
+def _list_test_rows(run: RunResult) -> str | None:
     with suppress(ReportError):
-        test_rows = run.predictions.filter(["row", "site", "label"]).to_csv()
-        on_test = name_test_metric(run), global_set, test_rows
+        return run.predictions.filter(["row", "site", "label"]).to_csv()
+    return None
 
-    voted_score = run.scenario.validation.score
-    return ScoreBasis(
-        on_global=(voted_score, global_set),
-        on_local=(voted_score, local_sets),
-        on_test=on_test,
-        of_loss=(run.scenario.task, global_set),
-    )
+
+def _describe_split(run: RunResult) -> Hashable:
+    """The files, by their digests, and the settings that divide their rows."""
+    scenario = run.scenario
+    data = scenario.data.model_dump_json(exclude={"source", "prepare", "semantics"})
+    return data, scenario.seed, scenario.task, scenario.hospitals
 
 
 def name_test_metric(run: RunResult) -> str | None:

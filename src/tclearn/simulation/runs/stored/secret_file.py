@@ -28,7 +28,7 @@ def read_secret(run: Path, scenario: Scenario, genesis: Genesis) -> bytes | None
     Raises:
         StoreError: The file is missing, or does not give the keys of the genesis.
     """
-    if scenario.secrets == "seed":
+    if scenario.secrets != "random":
         return None
     file = run / SECRET_FILE
     try:

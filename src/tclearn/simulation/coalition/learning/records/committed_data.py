@@ -32,6 +32,7 @@ class CommittedData:
         seed: int,
         secrets: Mapping[NodeId, SaltSecrets] | None = None,
         *,
+        salt: str | None = None,
         lists: Mapping[str, Sequence[Sequence[str]]] | None = None,
         keyed: bool = True,
         states_quality: bool = True,
@@ -39,6 +40,7 @@ class CommittedData:
         """Salts come from the hospitals' `secrets` if there are any, and otherwise from `seed`.
 
         Args:
+            salt: The scenario's `salt`, which is added to the seed.
             lists: By hospital, the ids of each of its withdrawal lists.
             keyed: False for a ledger whose format has no keyed digests.
             states_quality: False with differential privacy: a block's quality has no noise.
@@ -49,7 +51,7 @@ class CommittedData:
         shared = timeline.global_set, timeline.test_set
         self._sets = (*timeline.train, *timeline.local, *shared, *timeline.experts)
         if secrets is None:
-            salts = derive_set_salts(self._sets, seed, keyed=keyed)
+            salts = derive_set_salts(self._sets, seed, salt, keyed=keyed)
         else:
             salts = assign_set_salts(timeline, [secrets[node] for node in hospitals])
         rules = BlockRules(

@@ -1,7 +1,7 @@
 """The salts that hide patient records in the Merkle roots on the ledger.
 
 Without a salt, anybody could confirm a guessed record by hashing it. By default the salts derive
-from the seed and the data (`SeedSalts`), so they can always be computed again. With
+from the scenario and the data (`SeedSalts`), so their owner can always compute them again. With
 `data.random_salts` they are random, and each round's secret replaces the previous one
 (`RandomSalts`). Nobody can then show that a patient who has withdrawn was in an earlier round.
 
@@ -24,6 +24,7 @@ from tclearn.fl.data import samples_digest
 from tclearn.fl.data.timeline import RecordSet, Timeline
 from tclearn.ledger.format.data_blocks import SALT_SIZE, salted_root
 from tclearn.ledger.storage.salt_secrets import SaltSecrets
+from tclearn.loading.data_digest import salt_digest
 
 Records = tuple[tuple[Digest, str], ...]
 """The digest and the patient's id of each record."""
@@ -48,14 +49,14 @@ class SetSalts:
 
 
 def derive_set_salts(
-    sets: Sequence[RecordSet], seed: int, *, keyed: bool
+    sets: Sequence[RecordSet], seed: int, salt: str | None, *, keyed: bool
 ) -> Mapping[RecordSet, SetSalts]:
-    """Derive salts from the seed and all records of all sets; the seed alone reveals nothing.
+    """Derive salts from the seed, the scenario's `salt`, and all records of all sets.
 
     `keyed` says whether the ledger format keys its record digests. If it does not, the salts of a
     set depend only on the seed and that set.
     """
-    everything = sets_digest(sets)
+    everything = salt_digest(sets_digest(sets), salt)
     salts = {}
     for number, records in enumerate(sets):
         key = digest("tclearn/set-secret/v1", [seed, everything, number])

@@ -1,6 +1,6 @@
 """The records that one hospital may use in a round, as arrivals and withdrawals change them."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,6 +13,7 @@ from tclearn.fl.privacy.dp import number_patients
 from tclearn.ledger.format.data_blocks import DataStatement, disclosed_row_count
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.budget import Patients
+from tclearn.loading.data_digest import salt_digest
 
 from ..plan import TrainingPlan
 from ..records.own_records import OwnRecords
@@ -34,6 +35,8 @@ class OwnData:
     withdrawn; otherwise None."""
     respects_consent: bool
     """False if the hospital keeps training on patients who withdrew."""
+    salt: str | None = field(repr=False)
+    """The scenario's `salt`, for the digests that the hospital publishes."""
 
 
 class LocalData:
@@ -113,7 +116,7 @@ class LocalData:
     def preview_withdrawal(self, fraction_ppm: int) -> tuple[int, Digest]:
         """The number and digest of the records that a withdrawal of at least one would leave."""
         left = count_remaining(len(self._share.train), fraction_ppm)
-        return left, samples_digest(self._remaining(left))
+        return left, self._commit(self._remaining(left))
 
     def patients(self) -> Patients:
         """The patients whose privacy budget an update spends."""
@@ -135,10 +138,13 @@ class LocalData:
         """The samples that reviewers score in a slot, and the digest that names them."""
         if self._committed is None:
             samples = self._training.samples(slot)
-            return samples, samples_digest(samples)
+            return samples, self._commit(samples)
         records, state = self._committed
         samples, name = records.under_review(state)
         return self._training.samples(slot, samples), name
+
+    def _commit(self, samples: Samples) -> Digest:
+        return salt_digest(samples_digest(samples), self._own.salt)
 
     def _remaining(self, count: int) -> Samples:
         return self._initial.take(self._remaining_rows(count))
