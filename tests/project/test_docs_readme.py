@@ -212,11 +212,9 @@ def test_the_readme_has_the_figures_of_its_real_table() -> None:
     row = r"\|gusto\|([\d,]+)\|(\d+)\|AUROC ([\d.]+)\|\N{MINUS SIGN}([\d.]+)"
     ((rows, sites, auroc, shortfall),) = re.findall(row, results)
     (passage,) = re.findall(r".*GUSTO.*", README.read_text("utf-8"))
-    (worst,) = re.findall(r"\|fcon\|.*?\|\N{MINUS SIGN}([\d.]+)", results)
+    (gap,) = re.findall(r"\|fcon\|.*?\|\N{MINUS SIGN}([\d.]+)", results)
     figures = re.findall(r"\d[\d,.]*", passage.replace("FCON 1000", "FCON"))
-    (with_short_rounds,) = re.findall(r"cut the gap on FCON to ([\d.]+)", results)
-    gaps = [f"{float(points) / 100:.2f}" for points in (worst, with_short_rounds)]
-    assert figures == [rows, sites, auroc, shortfall, *gaps]
+    assert figures == [rows, sites, auroc, shortfall, f"{float(gap) / 100:.2f}"]
 
 
 @pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))
