@@ -3,7 +3,8 @@
     python -m benchmarks.defences.auto_tolerance HEART.csv [--seeds 5]
 
 The table is FLamby's heart disease data, with the columns `site` and `fold`. Only the learning
-runs, with every hospital's vote and the ledger's quarantine, so the figures need no network.
+runs, with every hospital's vote and the ledger's quarantine, so the figures need no network. The
+step limit is off, so that only the tolerances act.
 """
 
 import argparse
@@ -29,15 +30,14 @@ data:
   columns: {categories: [cp, restecg]}
   prepare: {fit: federated, impute: mean}
   global_fraction: 10 %
-  semantics: 4   # the tolerances alone, without the first vote's floor and the step limit
 model: {kind: logistic}
 training: {epochs: 5, batch_size: 4, learning_rate: 0.01, baselines: none}
 """
 ATTACKER = "cleveland"
 VOTES = {
     "none": "{checks: []}",
-    "fixed": "{epsilon_global: 3 %, epsilon_local: 20 %}",
-    "auto": "{epsilon_global: auto, epsilon_local: auto}",
+    "fixed": "{checks: [global, local], epsilon_global: 3 %, epsilon_local: 20 %}",
+    "auto": "{checks: [global, local], epsilon_global: auto, epsilon_local: auto}",
 }
 ATTACKS = {
     "none": "",

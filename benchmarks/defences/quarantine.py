@@ -1,9 +1,9 @@
-"""Counts the runs with a quarantine on the heart data, without and with the margin for near misses.
+"""Counts the runs with a quarantine on the heart data, if all are honest and if one flips labels.
 
     python -m benchmarks.defences.quarantine FLAMBY [--seeds 10]
 
-FLAMBY is a folder with FLamby's `heart.csv`. Each case runs with `data.semantics` 5 and 6 on the
-same seeds, none of which has tuned the rule. Only the learning runs.
+FLAMBY is a folder with FLamby's `heart.csv`. None of the seeds has tuned the margin for near
+misses. Only the learning runs.
 """
 
 import argparse
@@ -43,10 +43,8 @@ def main() -> None:
     for place, (name, settings) in enumerate(CASES.items()):
         first_seed = _FIRST_SEED + 1000 * place  # a longer run would repeat the shorter one
         seeds = range(first_seed, first_seed + options.seeds)
-        before = count_quarantines([*settings, source, "data.semantics=5"], seeds)
-        after = count_quarantines([*settings, source, "data.semantics=6"], seeds)
-        cells = (f"{old} / {new}" for old, new in zip(before, after, strict=True))
-        print(f"|{name}|{'|'.join(cells)}|", flush=True)
+        counts = count_quarantines([*settings, source], seeds)
+        print("", name, *(f"{count} / {len(seeds)}" for count in counts), "", sep="|", flush=True)
 
 
 if __name__ == "__main__":

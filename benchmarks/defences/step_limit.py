@@ -1,11 +1,11 @@
-"""Compares the vote with and without its floor and step limit, when hospitals train in turn.
+"""Compares the vote with and without its step limit, when hospitals train in turn.
 
     python -m benchmarks.defences.step_limit FLAMBY [--seeds 10] [--only TASK]
 
-FLAMBY is a folder with FLamby's `heart.csv` and `tcga-brca.csv`. Each case runs with
-`data.semantics` 4 and 5 on the same seeds, none of which has tuned the rule. Only the learning
-runs, with every hospital's vote and the ledger's quarantine. The last line is the CPU time of the
-quickstart's trial as a share of its whole run, both in a process that has loaded its libraries.
+FLAMBY is a folder with FLamby's `heart.csv` and `tcga-brca.csv`. Each case runs without and with
+the `step` check on the same seeds, none of which has tuned the rule. Only the learning runs, with
+every hospital's vote and the ledger's quarantine. The last line is the CPU time of the quickstart's
+trial as a share of its whole run, both in a process that has loaded its libraries.
 """
 
 import argparse
@@ -83,10 +83,10 @@ def compare(task: str, fault: str, source: Path | None, seed_count: int) -> Iter
     seeds = range(FIRST_SEED, FIRST_SEED + seed_count)
     both = [
         [
-            run(task, fault, [*settings, f"seed={seed}", f"data.semantics={number}"])
+            run(task, fault, [*settings, f"seed={seed}", f"validation.checks={checks}"])
             for seed in seeds
         ]
-        for number in (4, 5)
+        for checks in ("[global, local]", "[global, local, step]")
     ]
     before, after = ([_score(each) for each in outcomes] for outcomes in both)
     changes = [new - old for old, new in zip(before, after, strict=True)]
