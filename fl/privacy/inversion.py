@@ -54,10 +54,10 @@ def class_mean_correlation(spec: ModelSpec, public: Samples, samples: Samples) -
 
     For a class that the public set lacks, the mean of the whole set is taken.
     """
-    features, labels = as_tensors(spec, public)
+    features, _ = as_tensors(spec, public)
     correlations = reconstruction_correlation(spec, features.mean(0, keepdim=True), samples)
     for label in set(public.labels.tolist()):
-        mean = features[labels == label].mean(0, keepdim=True)
+        mean = features[torch.tensor(public.labels == label)].mean(0, keepdim=True)
         is_of_class = torch.tensor(samples.labels == label)
         correlations = torch.where(
             is_of_class, reconstruction_correlation(spec, mean, samples), correlations

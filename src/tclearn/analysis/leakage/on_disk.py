@@ -7,6 +7,7 @@ they can be analysed like messages from the network.
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import cast
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.errors import BlobError
@@ -50,6 +51,13 @@ def _with_updates(draft: Draft, files: BlobStore) -> Draft:
         )
     except BlobError:
         return draft
+
+
+def read_verdicts(replica: Path) -> Iterator[Content]:
+    """Yield the verdicts in a replica's blocks, which are never encrypted."""
+    for step in walk_sound(replica):
+        for verdict in step.block.seal.verdicts:
+            yield cast(Content, to_wire_value(verdict))
 
 
 def read_epochs(replica: Path) -> Iterator[EpochCandidate]:
