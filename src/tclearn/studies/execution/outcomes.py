@@ -49,10 +49,11 @@ def measure_run(
     coalition: Coalition,
     fidelity: Fidelity,
     test_scores: Mapping[int, int] = MappingProxyType({}),
+    membership_ppm: int | None = None,
 ) -> Row:
     """The measures of a run in the order of `MEASURES`, and then its details."""
     trained_scores = [score for number, score in test_scores.items() if number]
-    readings = RunReadings(outcome, scenario.rounds, trained_scores)
+    readings = RunReadings(outcome, scenario.rounds, trained_scores, membership_ppm)
     row = {
         name: compute(readings)
         for name, measure in MEASURES.items()
