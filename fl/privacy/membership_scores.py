@@ -59,7 +59,7 @@ def score_by_span(
     records = torch.cat([as_tensors(spec, samples)[0] for samples in sets]).double()
     from_public = _measure_distances(as_tensors(spec, public)[0].double(), records, 1)
     closeness = from_public / _measure_distances(mixes, records, _ROUNDING_FLOOR)
-    return closeness.nan_to_num(0, 0, 0).split([len(samples) for samples in sets])
+    return closeness.nan_to_num(0, 0, 0).split_with_sizes([len(samples) for samples in sets])
 
 
 def _measure_distances(rows: torch.Tensor, records: torch.Tensor, floor: float) -> torch.Tensor:
@@ -67,8 +67,8 @@ def _measure_distances(rows: torch.Tensor, records: torch.Tensor, floor: float) 
     _, lengths, directions = torch.linalg.svd(rows, full_matrices=False)
     variances = lengths.square()
     explained = variances / (variances + floor * variances.sum() / rows.shape[1])
-    distances: torch.Tensor = records.square().sum(1)
-    return distances - (records @ directions.T).square() @ explained
+    inside: torch.Tensor = (records @ directions.T).square() @ explained
+    return records.square().sum(1) - inside
 
 
 def score_by_gradients(
@@ -106,7 +106,7 @@ def _unit_gradients(spec: ModelSpec, base: Weights, samples: Samples) -> Iterato
     """Yield the gradient of each record's loss, scaled to length 1, [n_params]."""
     leaves = {name: base[name].to(spec.dtype, copy=True).requires_grad_() for name in sorted(base)}
     for features, truth in in_batches(spec, samples):
-        for row, target in zip(features.split(1), truth.split(1), strict=True):
+        for row, target in zip(features[:, None], truth[:, None], strict=True):
             loss = spec.task.loss(scores(spec, leaves, row), target)
             gradient = torch.cat([part.flatten() for part in differentiate(spec, loss, leaves)])
             yield normalize(gradient.nan_to_num(0, 0, 0), dim=0)
