@@ -3,7 +3,8 @@
     python -m benchmarks.privacy.membership [--seeds 20] [--rounds 5] [--xrays pneumoniamnist.npz]
 
 The attack is that of `sees --patients`. The control repeats it with the local validation sets in
-place of the training sets, so its interval should cover 0.5 in 95 % of the seeds.
+place of the training sets, so its interval should cover 0.5 in 95 % of the seeds. The two
+`MAIN_CASES` take all seeds, and the others a quarter of them.
 """
 
 import argparse
@@ -28,6 +29,7 @@ from tclearn.studies.execution.replication import simulate_in_memory
 
 XRAY_COUNT = 600
 FIRST_SEED = 101
+MAIN_CASES = (("breast cancer", "MLP"), ("X-rays", "CNN"))
 MASKED = {"proof": {"norm_bound": 1}, "protection": {"aggregation": "masking"}}
 
 
@@ -88,7 +90,8 @@ def main() -> None:
         xrays = options.xrays and sample_xrays(options.xrays, Path(folder))
         for data, setting, keys in list_cases(xrays):
             attacks, controls = [], []
-            for seed in range(FIRST_SEED, FIRST_SEED + options.seeds):
+            count = options.seeds if (data, setting) in MAIN_CASES else max(1, options.seeds // 4)
+            for seed in range(FIRST_SEED, FIRST_SEED + count):
                 tap, inputs = overhear({**keys, "seed": seed, "rounds": options.rounds})
                 attack = attack_traffic(tap, inputs)
                 control = attack_traffic(tap, with_untrained_members(inputs))
