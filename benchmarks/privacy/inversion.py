@@ -3,7 +3,8 @@
     python -m benchmarks.privacy.inversion
 
 The data and the model are those of ZKFL-PQ. Numbers are correlations of a patient's 784 values with
-the nearest row that an update reveals (`fl.privacy.inversion`), averaged over all patients.
+the nearest row that an update reveals (`fl.privacy.inversion`), averaged over all patients. The last
+column is the AUC with which the span of the same sum tells them from untrained patients.
 """
 
 from collections.abc import Sequence
@@ -19,6 +20,8 @@ from tclearn.fl.privacy.inversion import (
     reconstruct_inputs,
     reconstruction_correlation,
 )
+from tclearn.fl.privacy.membership_auc import ScoredRecords, estimate_membership
+from tclearn.fl.privacy.membership_scores import score_by_span
 from tclearn.fl.training.kernel import stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
@@ -34,13 +37,26 @@ def updates(sets: Sequence[Samples], training: TrainingSpec) -> torch.Tensor:
     return train_slices(SPEC, base, stack_samples(SPEC, sets), keys, training) - base
 
 
+def recognise(total: torch.Tensor, public: Samples, trained: Samples, unseen: Samples) -> str:
+    """The AUC of membership inference on a sum, with its 95 % interval."""
+    sets = trained, unseen
+    scores = score_by_span(SPEC, "layers.00.weight", [total], public, sets)
+    members, others = (
+        ScoredRecords(score[None].numpy(), samples.labels, np.arange(len(samples)))
+        for score, samples in zip(scores, sets, strict=True)
+    )
+    membership = estimate_membership([(members, others)])
+    return "-" if membership is None else "{:.2f} ({:.2f} to {:.2f})".format(*membership.auc)
+
+
 def main() -> None:
     """Print the table."""
     pin()
     data = zkfl_pq()
     features = data.measurements.astype(np.float32)
     public = Samples(features[800:], data.labels[800:])
-    print("patients | one epoch | 3 epochs | sum of 10 | class mean | sum - class mean (95 %)")
+    unseen = Samples(features[640:800], data.labels[640:800])
+    print("patients | one epoch | 3 epochs | sum of 10 | class mean | sum - class mean | AUC")
     for count in (1, 4, 16, 64):
         starts = range(0, HOSPITALS * count, count)
         rows = [slice(start, start + count) for start in starts]
@@ -61,7 +77,9 @@ def main() -> None:
         ]
         shown.append(torch.cat([class_mean_correlation(SPEC, public, own) for own in sets]))
         gain = "{:+.3f} ({:+.3f} to {:+.3f})".format(*normal_interval(shown[2] - shown[3]))
-        print(count, *(f"{each.mean():.3f}" for each in shown), gain, sep=" | ")
+        trained = Samples(features[: HOSPITALS * count], data.labels[: HOSPITALS * count])
+        auc = recognise(one.sum(0), public, trained, unseen)
+        print(count, *(f"{each.mean():.3f}" for each in shown), gain, auc, sep=" | ")
 
 
 if __name__ == "__main__":
