@@ -50,6 +50,7 @@ FORMS = (
     (r"-?\d+\.\d points \(-?\d+\.\d to -?\d+\.\d\)", "<points>"),
     (r"[+-]\d+\.\d points \(95 % CI \S+ to \S+\)", "<gain>"),
     (r"\b\d+\.\d\d s\b", "<time>"),
+    (r"\d\.\d\d +\d\.\d\d to \d\.\d\d", "<AUC>"),
     (r"\b\d+ (of \d+ (?:accept|reject))", r"# \1"),
     (r"\b\d+ (x |events|signatures|distinct|cosignatures|times|verdicts)", r"# \1"),
     (r"\b\d+\.\d [kM]B\b", "<size>"),
