@@ -29,9 +29,10 @@ Measurements = npt.NDArray[np.float64]
 Labels = npt.NDArray[np.int64]
 Rows = npt.NDArray[np.int64]
 """Row indices, from 0."""
-Normalisation = Literal["image", "channel", "ct"]
+Normalisation = Literal["image", "channel", "bit-depth", "ct"]
 """Where the mean and standard deviation that standardise a channel come from: each image itself
-(`image`), all fitted rows (`channel`), or their labelled pixels (`ct`)."""
+(`image`), all fitted rows (`channel`), the same once each fills the range of its file
+(`bit-depth`), or their labelled pixels (`ct`)."""
 
 EAGER_BYTES_MAX: Final = 2**26
 """The float32 features of all images of a data set are kept in memory up to this size."""

@@ -15,7 +15,7 @@ from ..readers.missing_values import as_number
 from ..readers.rules import ColumnRule
 from ..tasks import Task
 from .images.profile import ImageProfile
-from .normalisation import ImageScaling
+from .normalisation import DEPTH_LIMITS, ImageScaling
 from .preprocessing import DEVIATIONS_MAX, FittedPreprocessing
 
 FEATURES_MAX: Final = 2**18
@@ -193,7 +193,8 @@ def _describe_scaling(scaling: ImageScaling) -> dict[str, Any]:
         key: [value if math.isfinite(value) else None for value in values.ravel().tolist()]
         for key, values in statistics.items()
     }
-    return {"per": "channel", **lists}
+    depths = {"depth_limits": list(DEPTH_LIMITS)} if scaling.stretches else {}
+    return {"per": "channel", **lists, **depths}
 
 
 def _as_numeric_codes(categories: Sequence[str], rule: ColumnRule | None) -> list[float] | None:

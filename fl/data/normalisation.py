@@ -1,10 +1,10 @@
 """Standardises images as a whole, so that neighbouring pixels keep their relation.
 
-There are three methods. `channel` uses one mean and standard deviation per channel for all images,
-which suits photographs. `image` uses those of each image, which suits MRI, whose intensities have
-no unit. `ct` takes them from the labelled tissue and clips the rest, so that air and bone do not
-dominate. NaN is padding, or a missing value in a time series: it enters no statistic, and becomes
-0.
+There are four methods. `channel` uses one mean and standard deviation per channel for all images,
+which suits photographs. `bit-depth` first stretches pictures of 8 to 14 bits to the 16 of their
+files. `image` uses the moments of each image, which suits MRI, whose intensities have no unit. `ct`
+takes them from the labelled tissue and clips the rest, so that air and bone do not dominate. NaN is
+padding, or a missing value in a time series: it enters no statistic, and becomes 0.
 
 Source: Isensee et al., "nnU-Net", 2021 (the scaling of CT, and the names of channels).
 """
@@ -29,8 +29,12 @@ CT_PERCENTILES: Final = (0.5, 99.5)
 CT_SAMPLES_MAX: Final = 10_000
 """The most labelled pixels that are sampled from one image, evenly spaced."""
 
+DEPTH_LIMITS: Final = (1 / 4, 1 / 16, 1 / 64, 1 / 256)
+"""The parts of the range of 16 bits that pictures of 14, 12, 10 and 8 bits stay below."""
+
 _AIR_HU: Final = -900
 """Air has about -1000 Hounsfield units; the values of MRI are rarely negative."""
+_CT_IMAGES_INSPECTED: Final = 20
 
 Method = Normalisation | Literal["none"]
 
@@ -47,10 +51,14 @@ class ImageScaling:
     standardises by itself, and None means that all are."""
     bounds: tuple[Measurements, Measurements] | None = None
     """float64[channels, 1] each: the least and the greatest value, to which others are clipped."""
+    stretches: bool = False
+    """Whether each image is first multiplied by `find_depth_gains`."""
 
     def apply(self, images: Measurements) -> Measurements:
         """Standardise images float64[n, d]."""
-        values = images.reshape(len(images), self.channels, -1)
+        values = (_stretch(images) if self.stretches else images).reshape(
+            len(images), self.channels, -1
+        )
         present = ~np.isnan(values)
         if self.bounds is not None:
             values = np.clip(values, *self.bounds)
@@ -60,6 +68,15 @@ class ImageScaling:
             mean = np.where(is_per_image, image_mean, mean)
             deviation = np.where(is_per_image, image_deviation, deviation)
         return np.where(present, (values - mean) / deviation, 0.0).reshape(images.shape)
+
+
+def find_depth_gains(peaks: Measurements) -> Measurements:
+    """Return the factors that stretch pictures to 16 bits, given their brightest pixels [n]."""
+    return np.asarray(4.0 ** (peaks[:, None] < DEPTH_LIMITS).sum(axis=1))
+
+
+def _stretch(images: Measurements) -> Measurements:
+    return images * find_depth_gains(np.nan_to_num(images).max(axis=1))[:, None]
 
 
 def choose_methods(dataset: Dataset, asked: Normalisation | None, scale: bool) -> list[Method]:
@@ -75,12 +92,17 @@ def choose_methods(dataset: Dataset, asked: Normalisation | None, scale: bool) -
     return [_BY_CHANNEL_NAME.get(name.lower(), default) for name in dataset.channel_names]
 
 
+def looks_like_ct(dataset: Dataset) -> bool:
+    """Whether some evenly spaced images all contain air in Hounsfield units."""
+    sample = dataset.measurements[:: 1 + len(dataset) // _CT_IMAGES_INSPECTED]
+    return all(np.count_nonzero(image < _AIR_HU) > image.size // 100 for image in sample)
+
+
 def remark_on_scaling(dataset: Dataset, asked: Normalisation | None) -> Iterator[str]:
     """Yield a remark if volumes look like CT, and nothing says how to scale them."""
     if asked or dataset.channel_names or dataset.normalisation != "image":
         return
-    sample = dataset.measurements[:: 1 + len(dataset) // 3]
-    if all(np.count_nonzero(image < _AIR_HU) > image.size // 100 for image in sample):
+    if looks_like_ct(dataset):
         yield (
             "the values look like the Hounsfield units of CT, which lose their meaning when each "
             "image is scaled by itself; if they are, set data.prepare.normalise to ct"
@@ -98,8 +120,10 @@ def fit_scaling(
     channels = len(methods)
     if set(methods) == {"image"}:
         return ImageScaling(channels, None)
-    if set(methods) == {"channel"}:
-        return ImageScaling(channels, _channel_moments(dataset, fit_rows))
+    if set(methods) in ({"channel"}, {"bit-depth"}):
+        stretches = methods[0] == "bit-depth"
+        moments = _channel_moments(dataset, fit_rows, stretches=stretches)
+        return ImageScaling(channels, moments, stretches=stretches)
     mean = np.zeros((channels, 1))
     deviation = np.ones((channels, 1))
     low = np.full((channels, 1), -np.inf)
@@ -138,14 +162,15 @@ def _thin_out(values: Measurements) -> Measurements:
 
 
 def _channel_moments(
-    dataset: Dataset, fit_rows: Sequence[Rows]
+    dataset: Dataset, fit_rows: Sequence[Rows], *, stretches: bool
 ) -> tuple[Measurements, Measurements]:
     """Take the moments of each channel from counts, sums and sums of squares of some images."""
     channels, rows = dataset.image_shape[0], np.concatenate(fit_rows)
     blocks = list(row_blocks(len(rows), 8 * dataset.measurements.shape[1]))
 
     def read(block: slice) -> Measurements:
-        return dataset.measured(rows[block]).reshape(len(rows[block]), channels, -1)
+        images = dataset.measured(rows[block])
+        return (_stretch(images) if stretches else images).reshape(len(images), channels, -1)
 
     count, total, squares = np.zeros((3, channels, 1))
     for values in map(read, blocks):

@@ -4,6 +4,7 @@ Source: Isensee et al., "nnU-Net", 2021 (the loss, and the scoring of regions).
 """
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -91,11 +92,16 @@ class Segmentation(Task):
     def constant_output(self, targets: Targets, output_shape: tuple[int, ...]) -> Output:
         """Give every pixel the frequencies of the labels."""
         label_count, *sides = output_shape
+        counts = self.count_pixels(targets, label_count)
+        return np.multiply.outer(log_counts(counts), np.ones(sides))
+
+    def count_pixels(self, masks: Iterable[Targets], label_count: int) -> NDArray[np.int64]:
+        """Return the number of annotated pixels with each label."""
         counts = np.zeros(label_count, np.int64)
-        for mask in targets:
+        for mask in masks:
             annotated = mask.ravel() if self.ignored is None else mask[mask != self.ignored]
             counts += np.bincount(annotated.astype(np.int64), minlength=label_count)
-        return np.multiply.outer(log_counts(counts), np.ones(sides))
+        return counts
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         """For Dice: its sum over the labels that an image has, and their number."""

@@ -174,6 +174,7 @@ def test_the_starter_of_a_table_has_no_notes():
 
 
 def test_a_threshold_tells_its_notes_before_any_work():
-    status, _, err = called("threshold", "base.yaml", "--set", "training.epochs=5", "--seeds", "0")
+    settings = "--set", "training.steps=2", "--set", "training.epochs=5"
+    status, _, err = called("threshold", "base.yaml", *settings, "--seeds", "0")
     assert status == 2
     assert "training.epochs has no effect" in err

@@ -8,6 +8,7 @@ from torch import nn
 from tclearn.fl.data import BySite, Preparation, split
 from tclearn.fl.data.scanners import SCANNERS, scanners
 from tclearn.fl.errors import SpecError
+from tclearn.fl.models.cnn import convolutions
 from tclearn.fl.models.model import (
     ModelSpec,
     as_module,
@@ -20,7 +21,7 @@ from tclearn.fl.models.model import (
     to_bytes,
     unflatten,
 )
-from tclearn.fl.models.net import build_net, convolutions
+from tclearn.fl.models.net import build_net
 from tclearn.fl.models.onnx import to_onnx
 from tclearn.fl.training.learning import learn
 from tclearn.fl.training.numerics import pin

@@ -4,8 +4,9 @@ import pytest
 import torch
 from torch import nn
 
+from tclearn.fl.models.cnn import convolutions
 from tclearn.fl.models.model import ModelSpec, describe_net
-from tclearn.fl.models.net import build_net, convolutions
+from tclearn.fl.models.net import build_net
 from tclearn.fl.models.operations import Operations, count_any, count_built_in
 from tclearn.fl.models.unet import UNet
 

@@ -1,9 +1,12 @@
-"""The tables that `tclearn data check` adds for images: the labels of masks, and the channels."""
+"""The tables that `tclearn data check` adds for images: their labels, intensities and channels."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+import numpy as np
+
 from tclearn.fl.data import Dataset, Preparation
+from tclearn.fl.data.images.intensities import measure_intensities
 from tclearn.fl.data.images.label_shares import LabelCounts, count_labels
 from tclearn.fl.data.normalisation import Method, choose_methods
 from tclearn.fl.tasks.segmentation import Segmentation
@@ -12,9 +15,11 @@ SITES_MAX: Final = 8
 """The most sites that are printed side by side."""
 
 _ALL: Final = "all"
+_STATISTICS: Final = ("lowest", "mean", "highest", "deviation")
 _METHODS: Final[Mapping[Method, str]] = {
     "image": "by its mean and deviation in each image",
     "channel": "by its mean and deviation in all images",
+    "bit-depth": "by its mean and deviation in all images, once they are stretched to 16 bits",
     "ct": "as CT, by the values of the labelled pixels",
     "none": "not at all",
 }
@@ -23,7 +28,7 @@ _Grid = tuple[Sequence[str], Sequence[Sequence[str]]]
 
 
 def image_grids(dataset: Dataset, preparation: Preparation) -> Iterator[_Grid]:
-    """Yield the header and rows of each table on the labels, regions and channels of images."""
+    """Yield the header and rows of each table on the labels, intensities and channels of images."""
     if (counts := count_labels(dataset)) is not None:
         shares = _shares_by_site(dataset, counts)
         if len(shares) > SITES_MAX + 1:
@@ -38,17 +43,27 @@ def image_grids(dataset: Dataset, preparation: Preparation) -> Iterator[_Grid]:
             ("region", "its labels"),
             [(name, ", ".join(values)) for name, values in regions.items()],
         )
+    if intensities := _intensities_by_site(dataset):
+        yield (
+            ("intensities", *_STATISTICS),
+            [
+                (site, *(f"{value:.5g}" for value in values.values()))
+                for site, values in intensities.items()
+            ],
+        )
     if channels := _channels(dataset, preparation):
         yield ("channel", "scaled"), [(name, _METHODS[method]) for name, method in channels]
 
 
 def image_figures(dataset: Dataset, preparation: Preparation) -> dict[str, Any]:
-    """Return the label shares, regions and channels of images as keys of a JSON object."""
+    """Return the figures of `image_grids` as keys of a JSON object."""
     figures: dict[str, Any] = {}
     if (counts := count_labels(dataset)) is not None:
         figures["label_shares"] = _shares_by_site(dataset, counts)
     if regions := _regions(dataset):
         figures["regions"] = regions
+    if intensities := _intensities_by_site(dataset):
+        figures["intensities"] = intensities
     if channels := _channels(dataset, preparation):
         figures["channels"] = [{"name": name, "scaled": method} for name, method in channels]
     return figures
@@ -63,6 +78,19 @@ def _shares_by_site(dataset: Dataset, counts: LabelCounts) -> dict[str, dict[str
         )
         for site, site_pixels in pixels.items()
     }
+
+
+def _intensities_by_site(dataset: Dataset) -> dict[str, dict[str, float]]:
+    """Describe a sample of each site's images, in the unit of the deepest files."""
+    if len(dataset.image_shape) < 3 or dataset.sites is None:
+        return {}
+    sample, by_site = measure_intensities(dataset), {}
+    for site in np.unique(sample.sites):
+        lowest, highest = sample.extremes[sample.sites == site].T
+        mean, deviation = sample.moments[sample.sites == site].mean(axis=(0, 2))
+        values = dataset.pixel_max * np.array([lowest.min(), mean, highest.max(), deviation])
+        by_site[dataset.site_names[site]] = dict(zip(_STATISTICS, values.tolist(), strict=True))
+    return by_site
 
 
 def _format_share(share: float) -> str:
