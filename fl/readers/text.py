@@ -8,7 +8,7 @@ digested bytes are never normalised.
 import csv
 import re
 import unicodedata
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from types import SimpleNamespace
 from typing import Final
 
@@ -32,6 +32,15 @@ def fold_text(text: str) -> str:
     """Return a key that ignores case, letter width, spacing and a final period."""
     plain = unicodedata.normalize("NFKC", normalise_text(text)).casefold()
     return " ".join(plain.replace("_", " ").split()).rstrip(". \0")
+
+
+def match_spelling(name: str, known: Collection[str]) -> str:
+    """Return a name as `known` spells it, if it has the name or just one other spelling of it."""
+    if name in known:
+        return name
+    folded = fold_text(name)
+    spellings = {other for other in known if fold_text(other) == folded}
+    return spellings.pop() if len(spellings) == 1 else name
 
 
 def split_words(name: str) -> set[str]:
