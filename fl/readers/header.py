@@ -11,7 +11,7 @@ from ..errors import DataError
 from .missing_values import as_number
 from .redcap import number_form_labels
 from .table import COLUMN_COUNT_MAX
-from .text import normalise_text, unescape_cell
+from .text import fold_text, normalise_text, unescape_cell
 from .text_rows import Row
 
 ROWS_ABOVE_MAX: Final = 50
@@ -25,6 +25,12 @@ def looks_like_number(cell: str) -> bool:
     return bool(_DIGITS.fullmatch(cell))
 
 
+def has_label(cells: Sequence[str], label: str) -> bool:
+    """Whether some cells have the name of the label column, in any letter case."""
+    names = filter(None, map(clean_column_name, cells))
+    return bool(label) and fold_text(label) in map(fold_text, names)
+
+
 def find_header_row(rows: Sequence[Row], label: str) -> int:
     """Return which of the first rows holds the names of the columns.
 
@@ -33,10 +39,14 @@ def find_header_row(rows: Sequence[Row], label: str) -> int:
     """
     beginning = rows[:ROWS_ABOVE_MAX]
     width = max(len(_filled(row)) for row in beginning)
-    with_label = [index for index, row in enumerate(beginning) if label in _filled(row)]
-    if with_label:  # a legend above the table may name the label too
-        wide = (index for index in with_label if 2 * len(_filled(beginning[index])) > width)
-        return next(wide, with_label[0])
+
+    def rate(index: int) -> tuple[bool, bool]:
+        """A legend may name the label too, and a class may be its name in another letter case."""
+        cells = _filled(beginning[index])
+        return 2 * len(cells) > width, label in cells and not _has_number(beginning[index])
+
+    if with_label := [index for index, row in enumerate(beginning) if has_label(row.cells, label)]:
+        return max(with_label, key=rate)
     for index, row in enumerate(beginning):
         cells = _filled(row)
         are_distinct = max(Counter(cells).values(), default=0) == 1
@@ -149,7 +159,7 @@ def _check_names(where: str, names: Sequence[str], label: str) -> None:
         sorted(set(values)),
         sorted(set(values), reverse=True),
     )  # years, say
-    if 2 * len(numbers) > len(names) and not is_sorted_sequence and not (label and label in names):
+    if 2 * len(numbers) > len(names) and not is_sorted_sequence and not has_label(names, label):
         raise DataError(f"{where}: expected column names, found numbers; add a header row")
     if len(names) > COLUMN_COUNT_MAX:
         raise DataError(f"{where}: {len(names)} columns; give at most {COLUMN_COUNT_MAX}")
