@@ -2,7 +2,7 @@
 
 import pytest
 
-from tclearn.config.errors import DroppedSettingWarning, ScenarioError
+from tclearn.config.errors import ScenarioError
 from tclearn.fl.semantics import CURRENT_SEMANTICS, LAST_WITH_PAST_RULES
 from tclearn.loading.scenario import parse, resolved_yaml
 
@@ -14,8 +14,7 @@ def test_a_stored_file_runs_under_the_current_rules():
     scenario = parse(WRITTEN, "a.yaml")
     stored = resolved_yaml(scenario)
     assert CURRENT in stored
-    with pytest.warns(DroppedSettingWarning):
-        assert parse(stored.replace(CURRENT, "semantics: 8"), "a.yaml").data == scenario.data
+    assert parse(stored.replace(CURRENT, "semantics: 8"), "a.yaml").data == scenario.data
 
 
 def test_old_rules_that_a_user_writes_are_refused():

@@ -8,7 +8,7 @@ from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.loading.data import cohort_seed, load_timeline, split_cohort
 
-from ...coalition.bootstrap import _commit_to_data
+from ...coalition.bootstrap import commit_to_data
 from ..errors import ReportError
 
 
@@ -32,7 +32,7 @@ def split_as_recorded(scenario: Scenario, genesis: Genesis) -> Cohort:
         is_equal = counts == {hospital.node: hospital.row_count for hospital in recorded.hospitals}
     else:
         cohort = split_cohort(scenario)
-        is_equal = _commit_to_data(scenario, cohort) == recorded
+        is_equal = commit_to_data(scenario, cohort) == recorded
     if not is_equal:
         raise ReportError(
             "this installation reads or divides the data differently from the run; use the version "

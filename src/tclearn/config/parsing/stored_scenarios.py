@@ -2,15 +2,13 @@
 
 from collections.abc import Mapping
 from typing import Any, Final
-from warnings import warn
 
 from tclearn.fl.semantics import CURRENT_SEMANTICS, FIRST_WITH_AUTO_TIMEOUTS, LAST_WITH_PAST_RULES
 
-from .errors import DroppedSettingWarning
-from .mistakes import Path
-from .parsing.document import Document, find
-from .schema.fields import AUTO
-from .schema.timeouts import LEAST_LENGTHS
+from ..mistakes import Path
+from ..schema.fields import AUTO
+from ..schema.timeouts import LEAST_LENGTHS
+from .document import Document, find
 
 _STORED_KEYS: Final[Mapping[Path, set[str]]] = {
     (): {"secrets", "task", "ledger", "notices", "withdraw", "costs"},
@@ -40,34 +38,33 @@ def spell_auto_timeouts(tree: dict[str, Any]) -> None:
                 }
 
 
-def adopt_current_rules(document: Document) -> None:
-    """Prepare a stored scenario to be run again, which uses today's rules.
+def adopt_current_rules(document: Document, root: Path = ()) -> None:
+    """Prepare the stored scenario at `root` to be run again, which uses today's rules.
 
     Raises:
         ScenarioError: The user asks for the rules of an earlier release.
     """
-    tree, current = document.tree, CURRENT_SEMANTICS.number
+    tree: Any = find(document.tree, root)
+    assigned = {change.path[len(root) :] for change in document.assignments}
+
+    def unpin_secrets(stored_default: str) -> None:
+        if tree.get("secrets") == stored_default and ("secrets",) not in assigned:
+            tree["secrets"] = AUTO
+
     if tree.pop("salt", None) is not None:  # it belongs to one run, like that run's secret
-        _unpin_secrets(document, "random")
-    number = find(tree, _SEMANTICS)
+        unpin_secrets("random")
+
+    number, current = find(tree, _SEMANTICS), CURRENT_SEMANTICS.number
     if not isinstance(number, int) or not 1 <= number < current:
         return
     remedy = f"tclearn {LAST_WITH_PAST_RULES} is the last version with the rules of {number}"
-    is_assigned = any(change.path == _SEMANTICS for change in document.assignments)
-    if is_assigned or not is_stored_scenario(tree):
-        raise document.refuse(
-            _SEMANTICS, f"expected {current}, found {number}; remove it: {remedy}"
-        )
+    if _SEMANTICS in assigned or not is_stored_scenario(tree):
+        sentence = f"expected {current}, found {number}; remove it: {remedy}"
+        raise document.refuse((*root, *_SEMANTICS), sentence)
     spell_auto_timeouts(tree)
     if number < _FIRST_WITH_AUTO_SECRETS:
-        _unpin_secrets(document, "seed")
+        unpin_secrets("seed")
     tree["data"]["semantics"] = current
-    message = f"an earlier release stored this file, and today's results may differ; {remedy}"
-    warn(message, DroppedSettingWarning, stacklevel=2)
-
-
-def _unpin_secrets(document: Document, stored: str) -> None:
-    """Turn the value that tclearn has stored for the default of `secrets` back into `auto`."""
-    is_assigned = any(change.path[-1:] == ("secrets",) for change in document.assignments)
-    if document.tree.get("secrets") == stored and not is_assigned:
-        document.tree["secrets"] = AUTO
+    document.notes.append(
+        f"an earlier release stored this file, and today's results may differ; {remedy}"
+    )
