@@ -19,6 +19,7 @@ from ..errors import DataError
 from ..readers.rules import ColumnRule
 from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Targets, Task
+from .findings import Finding
 from .images.file_masks import FileMask
 from .images.profile import ImageProfile
 from .lazy_features import AnyFeatures, concatenate_features, take_features
@@ -160,6 +161,8 @@ class Dataset:
     """The divisor of the measurements: 255 for bytes of images."""
     remarks: tuple[str, ...] = ()
     """Warnings about input that was skipped in the files."""
+    findings: tuple[Finding, ...] = field(default=(), kw_only=True)
+    """What was noticed while the files were read, and may stop `data check`."""
     marker_remarks: tuple[str, ...] = field(default=(), kw_only=True)
     """The remarks on missing values. They quote no patient's cell, so results can store them."""
     rules: Mapping[int, ColumnRule] = field(default_factory=dict)

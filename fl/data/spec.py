@@ -31,6 +31,8 @@ class TableSpec:
     """The columns to ignore."""
     categories: tuple[str, ...] = ()
     """The categorical columns, including those with numeric codes."""
+    any_case: tuple[str, ...] = field(default=(), kw_only=True)
+    """The columns whose categories or classes are the same in any letter case."""
     merge: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The sites to merge, by the name of the merged site."""
     negative: tuple[str, ...] = ()
@@ -140,6 +142,7 @@ class TableSpec:
             (self.public, "column for data.global"),
             (self.drop, "column to drop"),
             (self.categories, "column of categories"),
+            (self.any_case, "column for data.columns.any_case"),
             (self.missing_where, "column with missing values"),
             (self.drop_rows, "column for data.missing.drop_rows"),
             (self.limits, "column with limits"),

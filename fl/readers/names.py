@@ -8,7 +8,7 @@ import numpy.typing as npt
 
 from ..errors import DataError
 from .missing_values import as_number
-from .text import quote_cell
+from .text import group_spellings, quote_cell
 
 Codes = npt.NDArray[np.int64]
 
@@ -69,6 +69,15 @@ def rename_names(names: Names, to: Mapping[str, str]) -> Names:
     index = {text: position for position, text in enumerate(dict.fromkeys(texts))}
     places = np.array([*(index[text] for text in texts), -1], dtype=np.int64)
     return Names(places[names.codes], tuple(index), names.missing)
+
+
+def merge_spellings(names: Names) -> Names:
+    """Give names that differ only in what `fold_text` ignores their most frequent spelling."""
+    counts = names.counts()
+    groups = group_spellings(names.texts)
+    return rename_names(
+        names, {text: max(group, key=counts.__getitem__) for group in groups for text in group}
+    )
 
 
 def _refuse_equal(where: str, numbers: Mapping[str, float]) -> None:

@@ -10,13 +10,15 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import ScenarioError
-from tclearn.fl.data.advice.column_warnings import warn_of_numbers
+from tclearn.fl.data.advice.column_warnings import examine_numbers
 from tclearn.loading.scenario import load
 from tests.support.program import called
 from tests.support.tables import written
 
 CHANCE = np.random.default_rng(5)
 COUNT = 240
+ODD = ["ward", "age", "glucose", "discharged_dead"]
+"""The columns of `clinics` that get a declaration or a stop, unless they are confirmed."""
 
 
 def clinics(sites: tuple[str, ...] = ("Hôpital Évry", "Köln", "UZ Gent")) -> pd.DataFrame:
@@ -51,7 +53,7 @@ def table(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def found(table: Path) -> dict[str, Any]:
-    status, out, err = called("data", "check", table, "--json")
+    status, out, err = called("data", "check", table, "--json", "--set", f"data.confirmed={ODD}")
     assert (status, err) == (0, "")
     result: dict[str, Any] = json.loads(out)
     return result
@@ -82,9 +84,8 @@ def test_each_column_has_its_role_kind_values_and_gaps(found: dict[str, Any]) ->
     ("column", "remark"),
     [
         ("ward", "'SURGERY', 'Surgery' differ in spelling only"),
-        ("stage", "contains the numbers 1, 2, 3, 4 only: if they are codes"),
         ("age", "is 999 in 8 rows, far from all others"),
-        ("glucose", "at Hôpital Évry: another unit?"),
+        ("glucose", "18 times as large at 'Hôpital Évry'"),
         ("smoker", "Hôpital Évry writes 'yes', and the others write '0', '1'"),
         ("discharged_dead", "alone predicts the outcome for 100.0 % of the rows"),
     ],
@@ -111,7 +112,7 @@ def test_the_first_scenario_of_a_table_runs(table: Path, found: dict[str, Any]) 
     status, out, err = called("run", path, "--out", table.with_name("run"), "--json")
     assert status == 0, err
     assert "data: 8 rows without 'outcome' are left out" in err
-    assert "data: ward: 'SURGERY', 'Surgery' differ in spelling only" in err
+    assert "data: smoker: Hôpital Évry writes 'yes'" in err
     assert json.loads(out)["replicas"].keys() == set(scenario.hospitals)
     status, out, _ = called("data", "check", path)
     assert status == 0
@@ -126,7 +127,7 @@ def test_a_frame_is_described_and_learned_from_as_what_it_is(tmp_path: Path) -> 
     frame["seen"] = pd.Timestamp("2024-01-05")
     frame["marker"] = CHANCE.normal(size=COUNT).round(3).astype(str)
     frame["flag"] = pd.array(np.repeat([True, False, None], COUNT // 3), dtype="boolean")
-    seen = tclearn.check(frame, site="site")
+    seen = tclearn.check(frame, site="site", settings={"data.confirmed": "glucose"})
     assert seen.columns.loc["marker", "kind"] == "numbers"
     assert seen.columns.loc["flag", "missing"] == COUNT // 3
     assert seen.scenario.startswith(
@@ -134,7 +135,7 @@ def test_a_frame_is_described_and_learned_from_as_what_it_is(tmp_path: Path) -> 
         "label='outcome', site='site', patient='patient_id', settings=['model="
     )
     assert ">marker<" in seen._repr_html_()
-    assert "another unit?" in repr(seen)
+    assert "glucose: is about 18 times" in repr(seen)
     few = ["rounds=1", "signature=Ed25519"]
     columns = {"label": "outcome", "site": "site", "patient": "patient_id"}
     with pytest.raises(ScenarioError, match="the column 'seen' holds dates; leave it out, or turn"):
@@ -246,7 +247,7 @@ def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
     frame["mixed"] = [1.5, "n/a", 2] * (COUNT // 3)
     frame["band"] = pd.cut(frame["stage"], 2)
     frame["=risk"] = np.repeat(["=1+1", "@home", "-3"], COUNT // 3)
-    call = tclearn.check(frame).scenario.replace("settings=[", "settings=['rounds=1', ")
+    call = tclearn.check(frame, settings={"rounds": 1, "data.confirmed": "glucose"}).scenario
     model = eval(call, {"tclearn": tclearn, "frame": frame}).model()  # noqa: S307 (our own text)
     assert model.categories.keys() == {"ward", "smoker", "band", "=risk"}
     assert model.categories["=risk"].keys() == {"=1+1", "@home", "-3"}
@@ -265,6 +266,6 @@ def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
 )
 def test_a_few_impossible_values_are_remarked_on(extra, reached):
     ages = np.append(np.random.default_rng(1).integers(18, 95, 500), extra).astype(float)
-    remarks = [remark.text for remark in warn_of_numbers("age", ages, {})]
+    remarks = [remark.text for remark in examine_numbers("age", ages, {})]
     assert len(remarks) == (reached is not None)
     assert all(reached in remark for remark in remarks)

@@ -107,7 +107,7 @@ def test_measurements_are_not_taken_for_ids():
 )
 def test_patients_are_found_by_their_values_in_any_order(columns):
     shuffled = visits(**columns).sample(frac=1, random_state=0)
-    assert "'hasta' may identify patients" in remarks(shuffled)
+    assert "'hasta' identifies the patients" in remarks(shuffled)
 
 
 def test_columns_that_follow_from_the_age_do_not_make_it_an_id():

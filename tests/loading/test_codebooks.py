@@ -9,7 +9,7 @@ import pytest
 
 import tclearn
 from benchmarks.learning.starter.tables import REAL_TABLES
-from tclearn.fl.data.advice.coding_warnings import remark_on_codes
+from tclearn.fl.data.advice.coding_warnings import compare_codes
 from tclearn.fl.data.advice.column_warnings import collect_warnings
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.errors import DataError
@@ -246,7 +246,7 @@ def test_sites_of_one_distribution_have_one_coding(shares):
     for _ in range(300):
         drawn = rng.multinomial(rng.integers(10, 200, 4), shares).tolist()
         counts = [{str(code): rows for code, rows in enumerate(own) if rows} for own in drawn]
-        assert remark_on_codes(dict(zip("abcd", counts, strict=True))) is None
+        assert compare_codes("x", dict(zip("abcd", counts, strict=True))) is None
 
 
 def test_only_the_check_doubts_the_unit_of_sites_that_differ_gradually():
@@ -277,23 +277,24 @@ def test_other_words_for_yes_and_no_keep_their_meaning(no, yes):
 def test_neither_a_stray_cell_nor_a_third_coding_hides_a_site(further, named):
     usual = {"0": 200, "1": 100}
     counts = {"a": usual, "b": usual, "west": {"1": 100, "2": 200}}
-    assert named in remark_on_codes(counts | further).text
+    assert named in compare_codes("x", counts | further).text
 
 
 def test_a_flag_with_opposite_shares_has_one_coding():
-    assert remark_on_codes({"a": {"0": 500, "1": 1}, "b": {"0": 1, "1": 500}}) is None
+    assert compare_codes("x", {"a": {"0": 500, "1": 1}, "b": {"0": 1, "1": 500}}) is None
 
 
 @needs(SHARED / "data" / "tables")
 @pytest.mark.parametrize("name", [name for name, table in REAL_TABLES.items() if table.site])
-def test_no_site_of_a_real_table_is_told_to_recode(name):
+def test_no_real_table_is_stopped_or_told_to_recode(name):
     table = REAL_TABLES[name]
     is_number = name in ("azpro", "opt-depth", "fcon") or len(table.outcomes) > 1
     outcome = f"targets={[*table.outcomes]}" if is_number else f"label={table.outcomes[0]}"
     settings = [outcome, f"site={table.site}", f"columns.drop={[*table.unused]}"]
     path = str(SHARED / "data" / table.file)
-    check = inspect_data_file(path, [f"data.{setting}" for setting in settings])
+    check = inspect_data_file(path, [*(f"data.{setting}" for setting in settings), *table.settings])
     assert len(check.dataset.site_names) > 1
+    assert check.first_scenario
     assert [text for text in collect_remarks(check) if "recode" in text] == []
     of_run = collect_warnings(check.dataset)
     assert [text for text in of_run if "recode" in text or "another unit" in text] == []

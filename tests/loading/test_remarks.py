@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from tclearn.fl.data.advice.unit_warnings import remark_on_units
+from tclearn.fl.data.advice.unit_warnings import compare_units
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
@@ -109,13 +109,13 @@ def test_only_the_column_with_another_unit_gets_a_remark(tmp_path):
     creatinine = (1 + NORMAL / 10) * np.where(AT_A, 88, 1)
     (remark,) = remarks_on(tmp_path, z=NORMAL, shifted=NORMAL + 4 * AT_A, creatinine=creatinine)
     assert remark.startswith("creatinine:")
-    assert "at a: another unit?" in remark
+    assert "times as large at 'a'" in remark
 
 
 @pytest.mark.parametrize("shape", [lambda z: z, lambda z: np.exp(2 * z), lambda z: np.exp(z) - 1.6])
 def test_sites_of_one_distribution_have_one_unit(shape):
     for values in shape(np.random.default_rng(0).normal(size=(20, 12, 20))):
-        assert remark_on_units(dict(zip("abcdefghijkl", values, strict=True))) is None
+        assert compare_units("x", dict(zip("abcdefghijkl", values, strict=True))) is None
 
 
 @pytest.mark.parametrize(
@@ -124,7 +124,7 @@ def test_sites_of_one_distribution_have_one_unit(shape):
         (NORMAL * np.where(AT_A, 100, 1), "another unit"),
         (np.where(AT_A & (NORMAL > -1), 999, 5 + NORMAL), "is 999"),
         (np.arange(len(SITES)), "counts the rows"),
-        (np.char.add(np.where(AT_A, "X", "x"), np.where(NORMAL > 0, "l", "s")), "spelling"),
+        (np.char.add(np.where(AT_A, "X", "x"), np.where(NORMAL > 0, "l", "s")), "letter case"),
         (np.char.add("scanner ", SITES), "the others write"),
     ],
 )
@@ -132,7 +132,7 @@ def test_sites_of_one_distribution_have_one_unit(shape):
 def test_one_cause_gives_one_remark(tmp_path, column, words, count):
     (remark,) = remarks_on(tmp_path, **dict.fromkeys("pqrs"[:count], column))
     assert words in remark
-    assert ", ".join("pqrs"[:count]) + ":" in remark
+    assert ", ".join("pqrs"[:count]) in remark.replace("'", "")
 
 
 def test_columns_are_joined_by_the_site_that_differs(tmp_path):
@@ -141,10 +141,9 @@ def test_columns_are_joined_by_the_site_that_differs(tmp_path):
         for site, factor in (("a", 100), ("b", 0.01))
         for mean in (7, 8, 9)
     }
-    assert remarks_on(tmp_path, **columns) == (
-        "each of a7, a8, a9: has an unusual size at a: another unit?",
-        "each of b7, b8, b9: has an unusual size at b: another unit?",
-    )
+    at_a, at_b = remarks_on(tmp_path, **columns)
+    assert at_a.startswith("each of a7, a8, a9: seems to have another unit at 'a'")
+    assert at_b.startswith("each of b7, b8, b9: seems to have another unit at 'b'")
 
 
 @pytest.mark.parametrize("share", [0.004, 0.03, 0.2])
@@ -174,7 +173,7 @@ def test_remarks_on_many_columns_do_not_bury_a_leak(tmp_path):
         frame.to_csv(tmp_path / f"{site}.csv", index=False)
     remarks = collect_remarks(inspect_data_file([str(tmp_path / f"{n}.csv") for n in range(2)]))
     assert len(remarks) <= 8
-    assert any(remark.startswith("stage:") for remark in remarks)
+    assert any(remark.startswith("'stage' is left out") for remark in remarks)
 
 
 def test_a_setting_of_the_scanner_is_no_patient_id(tmp_path):

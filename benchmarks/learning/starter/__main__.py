@@ -45,7 +45,8 @@ def _try_table(name: str, options: argparse.Namespace) -> Iterator[Trial]:
     real = REAL_TABLES.get(name)
     with TemporaryDirectory() as folder:
         if real:
-            starter = write_starter(real.read(options.data), real.outcomes, real.site, Path(folder))
+            table = real.read(options.data)
+            starter = write_starter(table, real.outcomes, real.site, Path(folder), *real.settings)
         for seed in range(options.first_seed, options.first_seed + options.seeds):
             if not real:
                 table = GENERATED_TABLES[name].draw(options.rows, seed)

@@ -47,16 +47,16 @@ class StarterRun:
 
 
 def write_starter(
-    table: pd.DataFrame, outcomes: Sequence[str], site: str | None, folder: Path
+    table: pd.DataFrame, outcomes: Sequence[str], site: str | None, folder: Path, *settings: str
 ) -> Path:
     """Save a table and the scenario that `data check` prints for it; return the scenario."""
     file = folder / TABLE_FILE
     table.to_csv(file, index=False)
     role = f"label={outcomes[0]}" if len(outcomes) == 1 else f"targets={json.dumps(outcomes)}"
     roles = [f"data.{role}", *([f"data.site={site}"] if site else [])]
-    check = inspect_data_file(str(file), roles)
+    check = inspect_data_file(str(file), [*roles, *settings])
     if not check.first_scenario:
-        raise SystemExit(check.obstacle)
+        raise SystemExit("\n".join((check.obstacle, *check.stops)))
     starter = file.with_name("starter.yaml")
     starter.write_text(check.first_scenario, "utf-8")
     return starter

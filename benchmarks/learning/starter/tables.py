@@ -19,6 +19,8 @@ class RealTable:
     """Without one, the patients are divided at random."""
     unused: tuple[str, ...] = ()
     """Ids, folds, other groupings of the sites, and other outcomes."""
+    settings: tuple[str, ...] = ()
+    """The answers to the stops of `data check`."""
 
     def read(self, folder: Path) -> pd.DataFrame:
         """Return the used columns, with every cell as the file spells it."""
@@ -43,7 +45,7 @@ REAL_TABLES: Final = {
     "aids": RealTable("tables/aids.csv", ("status",), "state", ("death",)),
     "fcon": RealTable("tables/fcon1000.csv", ("age",), "site"),
     "burn": RealTable("tables/burn.csv", ("DEATH",), "FACILITY"),
-    "uis": RealTable("tables/uis.csv", ("TIME", "CENSOR"), "SITE", ("ID", "Y")),
+    "uis": RealTable("tables/uis.csv", ("TIME", "CENSOR"), "SITE", ("ID", "Y"), ("data.event=1",)),
     "voices": RealTable("tables/pd_speech.csv", ("class",), None),
 }
 

@@ -2,7 +2,7 @@
 
 The sign is that two groups of sites each use a value that the other group hardly ever does,
 although it has enough rows to expect it. A "stray" is one of the rare exceptions, which may be a
-typing error.
+typing error. If both groups have equally many codes, it is a stop.
 """
 
 from collections import Counter
@@ -10,8 +10,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import permutations
 from typing import Final
 
+from ...readers.missing_values import as_number
 from ...readers.text import fold_text, format_names
-from .remarks import Remark
+from ..findings import REMARK, STOP, Finding
 
 CODES_MAX: Final = 10
 """The most distinct integers that a column may have to be suspected of holding codes."""
@@ -21,14 +22,19 @@ EXPECTED_ROWS_MIN: Final = 10
 _ROWS_PER_STRAY: Final = 50
 """A value that is this many times rarer than a site's other values may be a typing error."""
 _EXAMPLES_MAX: Final = 3
-_REMEDY: Final = "if they mean the same, recode one site, or drop the column"
+_REMEDY: Final = (
+    "if they mean the same, recode one site, or list the column under data.columns.drop"
+)
+_OUTCOME_REMEDY: Final = (
+    "if they mean the same, recode one site, or group the values with data.label.positive"
+)
 
 Counts = Mapping[str, Mapping[str, int]]
 """By site, the number of rows with each value that occurs there."""
 
 
-def remark_on_codes(counts: Counts) -> Remark | None:
-    """Name the sites that seem to have other codes for a feature, with the remedy."""
+def compare_codes(name: str, counts: Counts, remedy: str = _REMEDY) -> Finding | None:
+    """Name the sites that seem to have other codes for a column."""
     # A column that is constant at a site describes the site, so it is not compared.
     varied = {site: site_counts for site, site_counts in counts.items() if len(site_counts) > 1}
     odd_sites: dict[str, Mapping[str, int]] = {}
@@ -42,25 +48,38 @@ def remark_on_codes(counts: Counts) -> Remark | None:
     sites = ", ".join(odd_sites)
     odd_codes = _list_common(odd_sites.values())
     others = _list_common(varied[site] for site in usual_sites)
-    return Remark(
-        f"is {odd_codes} at {sites}, but {others} at {usual_sites[0]}"
-        f"{' and others' if usual_sites[1:] else ''}: {_REMEDY}",
-        f"has other codes at {sites}: {_REMEDY}",
+    odd_count, usual_count = (
+        len({text for site in group for text in counts[site]}) for group in (odd_sites, usual_sites)
+    )
+    are_equally_many = len(odd_codes) == len(others) or odd_count == usual_count
+    are_numbers = None not in map(as_number, (*odd_codes, *others))
+    # Words may rightly differ between sites, as the names of wards do, unless several sites agree.
+    are_synonyms = len(usual_sites) > 1 and {*map(fold_text, others)}.isdisjoint(
+        map(fold_text, odd_codes)
+    )
+    return Finding(
+        name,
+        f"is {format_names(odd_codes)} at {sites}, but {format_names(others)} at {usual_sites[0]}"
+        f"{' and others' if usual_sites[1:] else ''}: {remedy}",
+        STOP if are_equally_many and (are_numbers or are_synonyms) else REMARK,
+        cause=f"has other codes at {sites}: {remedy}",
     )
 
 
-def _list_common(counts: Iterable[Mapping[str, int]]) -> str:
+def _list_common(counts: Iterable[Mapping[str, int]]) -> list[str]:
     """List the values of some sites, without the very rare ones."""
     rows: Counter[str] = sum(map(Counter, counts), Counter())
     common = sum(count * _ROWS_PER_STRAY > rows.total() for count in rows.values())
-    return format_names(sorted(text for text, _ in rows.most_common(max(common, 2))))
+    return sorted(text for text, _ in rows.most_common(max(common, 2)))
 
 
-def remark_on_categories(counts: Counts) -> Remark | None:
-    """Like `remark_on_codes`, and also for a site that shares no category with the others."""
-    for text in warn_of_sites(counts):
-        return Remark(f"{text}: {_REMEDY}")
-    return remark_on_codes(counts)
+def compare_categories(name: str, counts: Counts) -> Finding | None:
+    """Like `compare_codes`, and also for a site that shares no category with the others."""
+    finding = compare_codes(name, counts)
+    if finding is None or finding.effect != STOP:
+        for text in warn_of_sites(counts):
+            return Finding(name, f"{text}: {_REMEDY}")
+    return finding
 
 
 def _find_differently_coded_sites(counts: Counts) -> tuple[list[str], list[str]] | None:
@@ -93,16 +112,22 @@ def _find_differently_coded_sites(counts: Counts) -> tuple[list[str], list[str]]
     return None
 
 
-def warn_of_codings(classes: Counts) -> Iterator[str]:
-    """Warn if sites each have two classes, but not the same two: 0 and 1 here, 1 and 2 there."""
+def compare_classes(name: str, classes: Counts) -> Finding | None:
+    """Find sites that code the outcome differently: 0 and 1 here, 1 and 2 there."""
+    sizes = {site: sum(class_counts.values()) for site, class_counts in classes.items()}
+    # The largest site stands for its two classes; a small one may lack a third by chance.
     sites = {
-        format_names(sorted(class_counts)): site
-        for site, class_counts in classes.items()
-        if len(class_counts) == 2
+        format_names(sorted(classes[site])): site
+        for site in sorted(sizes, key=sizes.__getitem__)
+        if len(classes[site]) == 2
     }
-    if len(sites) > 1 and max(map(len, classes.values())) == 2:
-        codings = [f"{site} writes {codes}" for codes, site in sites.items()]
-        yield f"{', and '.join(codings[:2])}: if they mean the same two classes, recode one site"
+    if len(sites) < 2 or max(map(len, classes.values())) > 2:
+        finding = compare_codes(name, classes, _OUTCOME_REMEDY)
+        return finding if finding is not None and finding.effect == STOP else None
+    largest = sorted(sites.items(), key=lambda entry: -sizes[entry[1]])[:2]
+    codings = ", and ".join(f"{site} writes {codes}" for codes, site in sorted(largest))
+    is_clear = all(sizes[site] >= EXPECTED_ROWS_MIN for _, site in largest)
+    return Finding(name, f"{codings}: {_OUTCOME_REMEDY}", STOP if is_clear else REMARK)
 
 
 def warn_of_sites(names: Counts) -> Iterator[str]:

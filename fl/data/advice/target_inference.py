@@ -282,8 +282,8 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
         if any(map(suggests_outcome, others)):
             return Proposal(spec, remarks=(remark,))
         obstacle = (
-            "No scenario is generated for a table that resembles survival data; follow the advice "
-            "above, or classify with --set data.label=COLUMN"
+            "No scenario is generated for a table that resembles survival data; follow this "
+            "advice, or classify with --set data.label=COLUMN"
         )
         return Proposal(spec, remarks=(remark,), obstacle=obstacle)
     return Proposal(_with_complete_rows(table, survival_spec), "survival", tuple(remarks))

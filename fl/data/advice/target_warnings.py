@@ -13,73 +13,93 @@ from ...readers.table import Table
 from ...readers.text import format_names
 from ...tasks import Targets, guess_task
 from ..dataset import Labels
+from ..findings import REMARK, STOP, Finding
 from ..spec import TableSpec
 from ..targets import EventCounts, count_events, read_event_cells
 from .coding_warnings import EXPECTED_ROWS_MIN
-from .column_warnings import SENTINELS
 from .endpoint_names import describes_event, meaning_of_one
+from .missing_codes import SENTINELS, declare_code
 
 
-def warn_of_events(
+def examine_events(
     tables: Sequence[Table],
     spec: TableSpec,
     targets: Targets,
     places: Labels | None,
     site_names: Sequence[str],
-) -> Iterator[str]:
-    """Warn if events and censoring may have been misread; only for survival targets."""
+) -> Iterator[Finding]:
+    """Yield the findings on how events and censoring were read; only for survival targets."""
     if guess_task(targets).name != "survival":
         return
     counts = count_events(tables, spec)
-    remarks = [*_warn_of_values(counts, spec)]
+    yield from _examine_values(counts, spec)
     if not spec.event:
-        remarks += _warn_of_name(counts)
+        yield from _examine_name(counts)
     if not counts.censored:
-        remarks.append(
+        yield Finding(
+            counts.column,
             "all rows are events: if the censored patients were left out for lack of a time, name "
-            "the column with their time under data.censoring_time"
+            "the column with their time under data.censoring_time",
         )
     elif places is not None:
-        remarks += _warn_of_sites(read_event_cells(tables, spec), places, site_names)
-    yield from (f"{counts.column}: {remark}" for remark in remarks)
+        yield from _compare_sites(counts.column, read_event_cells(tables, spec), places, site_names)
 
 
-def _warn_of_name(counts: EventCounts) -> Iterator[str]:
-    """Warn about a column such as `censored`, in which 1 or `yes` was taken for the event."""
+def _examine_name(counts: EventCounts) -> Iterator[Finding]:
+    """Stop for a column such as `censor`, in which 1 or `yes` was taken for the event."""
     meaning = meaning_of_one(counts.column)
     if meaning == "event" or any(map(describes_event, counts.events)):
         return
     doubt = "suggests the opposite" if meaning == "censored" else "is also used for the opposite"
-    yield (
+    text = (
         f"{format_names([*counts.events])} counts as the event, but the name of the column "
         f"{doubt}: data.event declares which value is the event"
     )
+    yield Finding(counts.column, text, STOP)
 
 
-def _warn_of_values(counts: EventCounts, spec: TableSpec) -> Iterator[str]:
-    """Warn about values whose words say the opposite, and on codes for an unknown outcome."""
+def _examine_values(counts: EventCounts, spec: TableSpec) -> Iterator[Finding]:
+    """Find values whose words say the opposite of the scenario, and codes for an unknown end."""
+    name = counts.column
     for text in counts.events:
         if describes_event(text) is False:
-            yield f"{text!r} counts as the event, but reads like censoring: check data.event"
+            doubt = "counts as the event, but reads like censoring: check data.event"
+            yield Finding(name, f"{text!r} {doubt}")
     for text in () if spec.censored else counts.censored:
+        start, number = f"{text!r} counts as censored", as_number(text)
         if describes_event(text):
-            yield f"{text!r} counts as censored: if it is the event too, add it to data.event"
-        elif as_number(text) in SENTINELS:
-            yield f"{text!r} counts as censored: if it means unknown, add it to data.missing.where"
+            yield Finding(name, f"{start}: if it is the event too, add it to data.event")
+        elif number in SENTINELS:
+            is_clear = number != -1 and len(counts.censored) > 1
+            advice = "if it means unknown, add it to data.missing.where"
+            yield Finding(name, f"{start}: {advice}", declare_code(text) if is_clear else REMARK)
 
 
-def _warn_of_sites(cells: Names, places: Labels, site_names: Sequence[str]) -> Iterator[str]:
-    """Warn about the site that most clearly lacks a value which is common at the others."""
+def _compare_sites(
+    name: str, cells: Names, places: Labels, site_names: Sequence[str]
+) -> Iterator[Finding]:
+    """Find the site that most clearly lacks a value which is common at the others."""
     counts = np.zeros((len(site_names), len(cells.texts) + 1))
     np.add.at(counts, (places, cells.codes), 1)  # empty cells have the code -1, the last column
     rows = counts.sum(axis=1, keepdims=True)
     expected = rows * counts.sum(axis=0) / np.maximum(rows.sum() - rows, 1)
     surprise = np.where(counts == 0, expected, 0)
     site, code = divmod(int(surprise.argmax()), surprise.shape[1])
-    if surprise[site, code] >= EXPECTED_ROWS_MIN:
-        text = (*cells.texts, "")[code]
-        other = site_names[int(counts[:, code].argmax())]
-        yield (
-            f"{site_names[site]} never writes {text!r}, which is common at {other}: do they use "
-            "different codes?"
-        )
+    if surprise[site, code] < EXPECTED_ROWS_MIN:
+        return
+    texts, other = (*cells.texts, ""), int(counts[:, code].argmax())
+    fact = (
+        f"{site_names[site]} never writes {texts[code]!r}, which is common at {site_names[other]}"
+    )
+    here, there = (
+        {as_number(texts[at]) for at in np.flatnonzero(counts[k])} for k in (site, other)
+    )
+    if _are_shifted(here, there) or _are_shifted(there, here):
+        yield Finding(name, f"{fact}, so data.event cannot fit both: recode one site", STOP)
+    else:
+        yield Finding(name, f"{fact}: do they use different codes?")
+
+
+def _are_shifted(low: set[float | None], high: set[float | None]) -> bool:
+    """Whether two sites number the same values from different starts, as 0, 1 and 1, 2 do."""
+    return len(low) > 1 and high == {number + 1 for number in low if number is not None}

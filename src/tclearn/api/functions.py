@@ -76,6 +76,7 @@ def check(
     label: str | None = None,
     site: str | None = None,
     patient: str | None = None,
+    settings: "lazy.Settings" = (),
 ) -> "lazy.DataDictionary":
     """Summarise each column of a data set, and flag suspicious values.
 
@@ -83,7 +84,8 @@ def check(
         data: A frame, or the path of a table or of a scenario.
         label: The outcome column; guessed from the names if absent.
         site: The site column; guessed from the names if absent.
-        patient: The column of patient ids; guessed from the names if absent.
+        patient: The column of patient ids; guessed from the names and values if absent.
+        settings: Further choices, as in `run`, such as ``{"data.confirmed": ["weight"]}``.
 
     Raises:
         DataError: The data cannot be read.
@@ -96,13 +98,13 @@ def check(
         >>> print(columns.loc["age", "missing"])
         1
     """
+    from tclearn.config.overrides.python_overrides import to_cli_settings
     from tclearn.osutil.library_call import library_call
     from tclearn.reports.data.dictionary import DataDictionary, check_data_source
 
     with library_call():
-        return DataDictionary(
-            check_data_source(data, {"label": label, "site": site, "patient": patient})
-        )
+        roles = {"label": label, "site": site, "patient": patient}
+        return DataDictionary(check_data_source(data, roles, to_cli_settings(settings, "check")))
 
 
 def study(

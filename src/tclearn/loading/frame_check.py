@@ -6,7 +6,7 @@ from dataclasses import replace
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import DataSection
 from tclearn.fl.data.advice.column_inference import InferredTable, infer_columns
-from tclearn.fl.data.advice.dictionary import list_column_remarks
+from tclearn.fl.data.findings import join_findings
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.text import format_names
@@ -34,7 +34,12 @@ def review_frame(scenario: Scenario) -> tuple[Scenario, list[str]]:
     scenario = scenario.model_copy(update={"data": data})
     dictionary = inspect_scenario_data(scenario).dictionary
     remarks += dictionary.remarks
-    remarks += list_column_remarks(entry for entry in dictionary.entries if entry.role == "feature")
+    roles = {entry.name: entry.role for entry in dictionary.entries}
+    remarks += join_findings(
+        finding
+        for finding in dictionary.findings
+        if not finding.is_minor or roles.get(finding.name) == "feature"
+    )
     return scenario, [f"data: {remark}" for remark in remarks]
 
 

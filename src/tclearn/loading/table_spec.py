@@ -37,6 +37,7 @@ def build_table_spec(data: DataSection) -> TableSpec:
         drop_rows=data.missing.drop_rows,
         drop=data.columns.drop,
         categories=data.columns.categories,
+        any_case=data.columns.any_case,
         limits=data.columns.limits,
         units=data.columns.units,
         dates=dates,

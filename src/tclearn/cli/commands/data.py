@@ -57,9 +57,10 @@ def check(
 ) -> Output:
     """Summarise each column, by site, and flag suspicious values.
 
-    For data without a scenario, also generate a scenario that trains on them.
+    For data without a scenario, also generate a scenario that trains on them. If they are
+    ambiguous, say what to decide instead.
 
-    Exit status: 0 usable, 2 not usable.
+    Exit status: 0 usable, 2 not usable or ambiguous.
     """
     from tclearn.config.source import open_document
     from tclearn.loading.data import check_data
@@ -87,7 +88,9 @@ def check(
             bar.step("drawing the images")
             write_page(html, render_contact_sheet(result), "--html")
             parts = chain([f"The contact sheet is in {html}. It shows patients.", ""], parts)
-    return Output(parts, partial(as_json, result))
+    status = ExitStatus.USAGE if result.stops else ExitStatus.OK
+    notes = ["error: the data are ambiguous, so there is no scenario"] if result.stops else []
+    return Output(parts, partial(as_json, result), status, notes)
 
 
 @command(commands, "data split mine.yaml --set seed=7", runs_code=True)

@@ -22,7 +22,7 @@ _DEPENDENT_KEYS: Final = {
 """For each key, the keys that apply only together with it."""
 
 _BY_COLUMN: Final = (
-    *(("columns", rule) for rule in ("drop", "categories", "limits", "units", "dates")),
+    *(("columns", rule) for rule in ("drop", "categories", "any_case", "limits", "units", "dates")),
     ("missing", "where"),
     ("missing", "drop_rows"),
 )
@@ -99,5 +99,5 @@ def list_declared(data: DataSection) -> set[str]:
     label = data.label_column
     arrival = None if data.arrivals is None else data.arrivals.column
     roles = (label, arrival, data.site, data.patient, data.image, data.mask, data.censoring_time)
-    ruled = (name for _, names in data.columns for name in names)
+    ruled = (name for key, names in data.columns if key != "any_case" for name in names)
     return {*filter(None, roles), *data.targets, *data.test, *data.global_rows, *ruled}

@@ -11,9 +11,10 @@ import numpy as np
 
 from tclearn.config.errors import sanitise_input
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.advice.dictionary import ColumnSummary, ValueSummary, list_column_remarks
+from tclearn.fl.data.advice.dictionary import ColumnSummary, ValueSummary
 from tclearn.fl.data.advice.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.fl.data.arrivals import format_day
+from tclearn.fl.data.findings import STOP, join_findings
 from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.readers.text import format_names
 from tclearn.fl.row_counts import RowCounts
@@ -91,8 +92,13 @@ class DataDictionary(Displayable):
 
     @property
     def scenario(self) -> str:
-        """A starter scenario that trains on a table; empty if there is no label to learn."""
+        """A starter scenario that trains on a table; empty if there are `stops`, or no label."""
         return self.check.first_scenario or ""
+
+    @property
+    def stops(self) -> tuple[str, ...]:
+        """The remarks that you have to settle before there is a scenario."""
+        return self.check.stops
 
     def parts(self) -> Iterator[Part]:
         """Yield what ``tclearn data check`` prints."""
@@ -100,12 +106,15 @@ class DataDictionary(Displayable):
 
 
 def check_data_source(
-    data: "DataFrame | str | Path", roles: Mapping[str, str | None] = MappingProxyType({})
+    data: "DataFrame | str | Path",
+    roles: Mapping[str, str | None] = MappingProxyType({}),
+    settings: Sequence[str] = (),
 ) -> DataCheck:
     """Check a frame, a data file, or the data of a scenario.
 
     Args:
         roles: The columns `label`, `site` and `patient` of a table, if known.
+        settings: Further choices, as `--set` takes them.
 
     Raises:
         DataError: The data cannot be read.
@@ -115,9 +124,10 @@ def check_data_source(
     if not isinstance(data, str | Path):
         from tclearn.simulation.runs.writing.dataframe_input import check_frame
 
-        return check_frame(data, named_roles)
+        return check_frame(data, named_roles, settings)
     name = str(data)
-    settings = [f"data.{role}={json.dumps(column)}" for role, column in named_roles.items()]
+    role_settings = (f"data.{role}={json.dumps(column)}" for role, column in named_roles.items())
+    settings = [*role_settings, *settings]
     return (
         inspect_data_file(name, settings)
         if is_data_file(name)
@@ -134,7 +144,7 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
         yield Paragraph(_describe_events(check.dictionary.events))
     for grid in _grids(check):
         yield from ("", align_grid(grid))
-    if remarks := collect_remarks(check):
+    if remarks := [remark for remark in collect_remarks(check) if remark not in check.stops]:
         yield ""
         yield from (Paragraph(remark, "- ") for remark in remarks)
     if check.first_scenario:
@@ -142,6 +152,7 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
         yield Verbatim(f"{check.first_scenario.rstrip()}\n")
     elif check.first_scenario is not None:
         yield from ("", Paragraph(check.obstacle))
+        yield from (Paragraph(stop, "- ") for stop in check.stops)
 
 
 def _describe_events(counts: "EventCounts") -> str:
@@ -177,19 +188,22 @@ def as_json(check: DataCheck) -> dict[str, Any]:
         site: asdict(summarise_set(dataset, rows)) | {"columns": missing_by_column(dataset, rows)}
         for site, rows in rows_by_site(dataset).items()
     }
-    first = {} if check.first_scenario is None else {"scenario": check.first_scenario}
-    events = check.dictionary.events
+    first: dict[str, Any] = (
+        {} if check.first_scenario is None else {"scenario": check.first_scenario}
+    )
+    if check.stops:
+        first = {"stops": list(check.stops)}
+    dictionary, events = check.dictionary, check.dictionary.events
+    columns = {entry.name for entry in dictionary.entries}
+    on_others = (finding.message for finding in dictionary.findings if finding.name not in columns)
     return {
         **figures(dataset),
         "row_counts": asdict(_row_counts(check)),
         "sites": sites,
         **image_figures(dataset, check.preparation),
         "hospitals": dict(check.hospitals),
-        "columns": [
-            {key: value for key, value in asdict(entry).items() if key != "causes"}
-            for entry in check.dictionary.entries
-        ],
-        "remarks": list(check.dictionary.remarks),
+        "columns": list(map(asdict, dictionary.entries)),
+        "remarks": [*dictionary.remarks, *on_others],
         **({} if events is None else {"events": events._asdict()}),
         **first,
     }
@@ -258,7 +272,10 @@ def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> 
 
 def collect_remarks(check: DataCheck) -> tuple[str, ...]:
     """Return the remarks on skipped parts and suspicious values."""
-    return (*check.dictionary.remarks, *list_column_remarks(check.dictionary.entries))
+    findings = check.dictionary.findings
+    others = join_findings(finding for finding in findings if finding.effect != STOP)
+    stops = join_findings(finding for finding in findings if finding.effect == STOP)
+    return (*check.dictionary.remarks, *others, *stops)
 
 
 def _grids(check: DataCheck) -> Iterator[Grid]:
