@@ -1,9 +1,13 @@
-"""The scenario that `data check` generates learns ordinary tables as well as scikit-learn."""
+"""The scenario that `data check` generates learns ordinary tables as well as scikit-learn.
+
+It also deals with their defects, and with nothing else.
+"""
 
 import pytest
 
-from tests.support.campaign import CAMPAIGN, list_batches
+from tests.support.campaign import CAMPAIGN, list_batches, thinned
 from tests.support.drawn_tables.drawing import draw_table
+from tests.support.drawn_tables.findings import find_mistakes
 from tests.support.drawn_tables.judging import judge
 
 pytestmark = [
@@ -41,3 +45,20 @@ def test_no_further_drawn_table_fails(tmp_path_factory, batch):
         if verdict == "failed":
             failures[seed] = figures
     assert failures.keys() <= KNOWN_FAILURES, failures
+
+
+@pytest.mark.campaign
+def test_at_most_5_of_100_flawed_tables_get_a_wrong_or_missing_effect(tmp_path):
+    seeds = thinned(range(3001, 3101), range(3001, 3007))
+    mistakes = {seed: found for seed in seeds if (found := find_mistakes(seed, tmp_path))}
+    assert len(mistakes) <= 5 * len(seeds) // 100, mistakes
+
+
+@pytest.mark.campaign
+def test_at_most_2_of_60_survival_tables_fall_behind_lifelines(tmp_path):
+    from tests.support.drawn_tables.survival import compare  # `make test` lacks lifelines
+
+    seeds = thinned(range(1, 61), range(1, 5))
+    comparisons = {seed: compare(seed, tmp_path) for seed in seeds}
+    behind = {seed: scores for seed, scores in comparisons.items() if scores.is_behind}
+    assert len(behind) <= 2 * len(seeds) // 60, behind

@@ -36,12 +36,24 @@ class Judgement(NamedTuple):
     figures: str
 
 
-def learn(table: Table, scenario: Scenario) -> tuple[float, Array]:
-    """Train without the ledger, as `learning` fidelity does, and measure the final model."""
+def train(scenario: Scenario) -> PreprocessingModel:
+    """Train without the ledger, as `learning` fidelity does, and return the final model."""
     coalition = bootstrap(scenario)
     spec, (*_, (_, file)) = coalition.plan.model, models_by_round(scenario, coalition)
     module = as_module(spec, from_bytes(spec, file))
-    model = PreprocessingModel(coalition.cohort.describe_inputs(), module)
+    return PreprocessingModel(coalition.cohort.describe_inputs(), module)
+
+
+def list_training_rows(scenario: Scenario) -> Array:
+    """Return the rows of all hospitals' training sets."""
+    seed = cohort_seed(scenario)
+    division = divide_dataset(scenario, load_dataset(scenario, seed), seed)
+    return np.concatenate([hospital.train for hospital in division.hospitals])
+
+
+def learn(table: Table, scenario: Scenario) -> tuple[float, Array]:
+    """Train a scenario, and measure its model on the fresh rows."""
+    model = train(scenario)
     fresh = table.fresh[list(model.columns)].copy()  # an array is much faster than a frame
     for column in model.preprocessing["columns"]:
         if codes := column.get("categories"):
@@ -73,9 +85,7 @@ def _compare(table: Table, folder: Path) -> Judgement:
     scenario = parse(text, "starter")
     score, errors = learn(table, scenario)
 
-    seed = cohort_seed(scenario)
-    division = divide_dataset(scenario, load_dataset(scenario, seed), seed)
-    rows = table.rows.iloc[np.concatenate([hospital.train for hospital in division.hospitals])]
+    rows = table.rows.iloc[list_training_rows(scenario)]
     reference_score, reference_errors = measure(table, predict_by_reference(table, rows))
     is_unlucky = abs(reference_errors) > RISK_ERROR_MAX  # such rows mislead any model
 
