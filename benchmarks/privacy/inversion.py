@@ -3,8 +3,8 @@
     python -m benchmarks.privacy.inversion
 
 The data and the model are those of ZKFL-PQ. Numbers are correlations of a patient's 784 values with
-the nearest row that an update reveals (`fl.privacy.inversion`), averaged over all patients. The last
-column is the AUC with which the span of the same sum tells them from untrained patients.
+the nearest row that an update reveals (`fl.privacy.inversion`), averaged over all patients.
+The last column is the AUC with which the span of the same sum tells them from untrained patients.
 """
 
 from collections.abc import Sequence
