@@ -63,8 +63,8 @@ def test_gaps_categories_and_a_sparse_column_do_not_hide_the_drift(tmp_path):
     table = draw_ages(6000)
     table["sex"] = np.resize(["female", "male"], len(table))
     table.loc[::7, "volume0"] = np.nan
-    table["rare"] = table["volume1"][:3] + 1
-    assert plan(table, tmp_path) == SHORT
+    table.loc[0, "rare"] = "yes"  # a row outside the sample
+    assert plan(table, tmp_path, "data.columns.categories=[rare]") == SHORT
 
 
 @pytest.mark.parametrize(
