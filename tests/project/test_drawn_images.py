@@ -71,8 +71,17 @@ def test_a_unet_starts_at_the_shares_of_the_labels_without_raising_the_first_vot
 def test_epochs_that_the_user_sets_replace_the_generated_steps(tmp_path, starter):
     with pytest.warns(DroppedSettingWarning, match="training.steps"):
         training = parse(starter, "starter", overrides=["training.epochs=7"]).training
-        check = inspect_data_file(str(tmp_path), ["training.epochs=7"])
     assert (training.epochs, training.steps) == (7, None)
+    with pytest.warns(DroppedSettingWarning, match="training.steps"):
+        check = inspect_data_file(str(tmp_path), ["training.epochs=7"])
     assert {"epochs", "steps"} & yaml.safe_load(check.first_scenario)["training"].keys() == {
         "epochs"
     }
+
+
+@pytest.mark.parametrize(("count", "hospitals"), [(28, 1), (40, 2)])
+def test_images_that_fill_only_one_hospital_get_a_remark(tmp_path, count, hospitals):
+    save_pairs(tmp_path, "images/{}.png", "masks/{}.png", *scans(count))
+    check = inspect_data_file(str(tmp_path))
+    assert yaml.safe_load(check.first_scenario)["hospitals"] == hospitals
+    assert any("one hospital," in remark for remark in check.dictionary.remarks) == (hospitals == 1)

@@ -18,6 +18,7 @@ from ...readers.text import format_names, group_spellings, quote_cell
 from ...semantics import Semantics
 from ..arrays import CLASS_COUNT_MAX, ROW_COUNT_MIN
 from ..dataset import FREE, Dataset, Labels
+from ..findings import STOP, Finding
 from ..merged_sites import name_sites
 from ..spec import TableSpec
 from .copies import find_originals, remark_on_copies
@@ -25,6 +26,7 @@ from .description import DESCRIPTION, Description, read_descriptions, read_label
 from .folders import ImageFile, list_folder
 from .formats import look_like_masks
 from .grids import Size
+from .intensities import find_inverted_sites
 from .label_shares import remark_on_labels
 from .masks import with_masks
 from .pixels import read_headers, with_images
@@ -34,6 +36,9 @@ if TYPE_CHECKING:
 
 _ROWS_INSPECTED: Final = 100
 """The number of rows that are inspected to tell whether a column holds paths."""
+_INVERTED: Final = (
+    "its images look like negatives of the other sites' images; save all with the same polarity"
+)
 _MASK_COLUMN: Final = re.compile(r"mask|label|seg|truth|annotation|(\b|_)gt(\b|_)", re.IGNORECASE)
 
 
@@ -104,12 +109,15 @@ def read_folders(
 
 
 def with_comparisons(dataset: Dataset) -> Dataset:
-    """Compare the images of a data set, and remark on copies and on doubtful labels."""
+    """Compare the images of a data set, to find copies, doubtful labels and inverted sites."""
     if not dataset.image_shape:
         return dataset
     dataset = replace(dataset, originals=find_originals(dataset.measurements))
     remarks = (*remark_on_labels(dataset), *remark_on_copies(dataset))
-    return replace(dataset, remarks=(*dataset.remarks, *remarks))
+    stops = (Finding(site, _INVERTED, STOP) for site in find_inverted_sites(dataset))
+    return replace(
+        dataset, remarks=(*dataset.remarks, *remarks), findings=(*dataset.findings, *stops)
+    )
 
 
 def _with_channel_names(dataset: Dataset, description: Description) -> Dataset:

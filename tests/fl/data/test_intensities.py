@@ -108,3 +108,11 @@ def test_the_dictionary_shows_the_intensities_of_each_site(tmp_path):
 @pytest.mark.parametrize(("inverted", "expected"), [("a", "a"), ("c", "c"), ("ac", "b")])
 def test_the_site_whose_images_are_negatives_is_found(tmp_path, draw, inverted, expected):
     assert find_inverted_sites(read(write_sites(tmp_path, draw, inverted=inverted))) == [expected]
+
+
+def test_an_inverted_site_stops_the_check_until_it_is_confirmed(tmp_path):
+    folder = str(write_sites(tmp_path, organ, inverted="c"))
+    stopped = inspect_data_file(folder)
+    assert (stopped.first_scenario, [stop[:2] for stop in stopped.stops]) == ("", ["c:"])
+    confirmed = inspect_data_file(folder, ["data.confirmed=[c]"])
+    assert yaml.safe_load(confirmed.first_scenario)["data"]["confirmed"] == ["c"]
