@@ -11,6 +11,7 @@ from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
 
 from ..schema.fields import (
     PATH_MAX,
+    UNLIMITED,
     Bandwidth,
     BandwidthBitsPerS,
     DurationUs,
@@ -39,6 +40,14 @@ DELAYS_SUFFIXES: Final = TABLE_SUFFIXES
 
 DEGREE_MAX: Final = 64
 """The largest degree of a random regular graph."""
+
+IDEAL_NETWORK: Final[Mapping[str, object]] = {
+    "tcp": False,
+    "uplink": UNLIMITED,
+    "downlink": UNLIMITED,
+    "order": "free",
+}
+"""The keys of a network without connections and queues, where messages may overtake each other."""
 
 
 class Constant(Section):

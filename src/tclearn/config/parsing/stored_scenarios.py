@@ -6,6 +6,7 @@ from typing import Any, Final
 from tclearn.fl.semantics import CURRENT_SEMANTICS, FIRST_WITH_AUTO_TIMEOUTS, LAST_WITH_PAST_RULES
 
 from ..mistakes import Path
+from ..networks.network import IDEAL_NETWORK
 from ..schema.fields import AUTO
 from ..schema.timeouts import LEAST_LENGTHS
 from .document import Document, find
@@ -17,6 +18,8 @@ _STORED_KEYS: Final[Mapping[Path, set[str]]] = {
 }
 """Groups of keys that tclearn stores together, but that users hardly ever write together. One
 complete group identifies a stored file, because edits, overrides and axes may remove the others."""
+EARLIER_DEFAULTS: Final[Mapping[str, Mapping[str, object]]] = {"network": IDEAL_NETWORK}
+"""By section, the defaults of releases up to 0.14 for the keys that have another one today."""
 _SEMANTICS: Final = ("data", "semantics")
 _FIRST_WITH_AUTO_SECRETS: Final = 14
 
@@ -25,6 +28,13 @@ def is_stored_scenario(tree: Mapping[str, Any]) -> bool:
     """Whether the values of a scenario come from a file that tclearn has stored."""
     sections = ((find(tree, path), keys) for path, keys in _STORED_KEYS.items())
     return any(isinstance(section, dict) and keys <= section.keys() for section, keys in sections)
+
+
+def spell_earlier_defaults(tree: dict[str, Any]) -> None:
+    """Give the keys that a scenario of an earlier release lacks the defaults that they had."""
+    for name, defaults in EARLIER_DEFAULTS.items():
+        if isinstance(section := tree.get(name), dict):
+            tree[name] = {**defaults, **section}
 
 
 def spell_auto_timeouts(tree: dict[str, Any]) -> None:
@@ -62,6 +72,7 @@ def adopt_current_rules(document: Document, root: Path = ()) -> None:
         sentence = f"expected {current}, found {number}; remove it: {remedy}"
         raise document.refuse((*root, *_SEMANTICS), sentence)
     spell_auto_timeouts(tree)
+    spell_earlier_defaults(tree)
     if number < _FIRST_WITH_AUTO_SECRETS:
         unpin_secrets("seed")
     tree["data"]["semantics"] = current
