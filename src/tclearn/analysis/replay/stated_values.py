@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 from io import StringIO
-from itertools import compress, zip_longest
+from itertools import zip_longest
 from typing import Final, TypeAlias
 
 from .divergence import SHOWN_MAX
@@ -25,8 +25,6 @@ class Mismatch:
     path: ValuePath
     ours: object
     theirs: object
-    is_absent: bool = False
-    """Whether the stored file has no such key or column."""
 
     @property
     def column(self) -> str | None:
@@ -73,11 +71,7 @@ def compare_json(path: ValuePath, ours: object, theirs: object) -> Iterator[Mism
     elif isinstance(ours, dict) and isinstance(theirs, dict):
         for key in ours | theirs:
             name = key if key in ours else format_value(key)
-            inner = (*path, name)
-            if key not in theirs and ours[key] is not None:
-                yield Mismatch(inner, ours[key], None, is_absent=True)
-            else:
-                yield from compare_json(inner, ours.get(key), theirs.get(key))
+            yield from compare_json((*path, name), ours.get(key), theirs.get(key))
     elif ours != theirs and not (_is_nan(ours) and _is_nan(theirs)):
         yield Mismatch(path, ours, theirs)
 
@@ -91,17 +85,8 @@ def compare_csv(ours: bytes, theirs: bytes) -> Iterator[Mismatch]:
     if ours == theirs:
         return
     header = next(_read_rows(ours))
-    our_rows = _read_rows(ours)
     try:
-        # A table that only lacks columns is compared in the others.
-        stored = next(_read_rows(theirs), [])
-        is_kept = [column in stored for column in header]
-        if stored and stored != header and list(compress(header, is_kept)) == stored:
-            absent = (column for column in header if column not in stored)
-            yield from (Mismatch((name,), "as a column", None, is_absent=True) for name in absent)
-            our_rows = (list(compress(row, is_kept)) for row in our_rows)
-            header = stored
-        pairs = zip_longest(our_rows, _read_rows(theirs))
+        pairs = zip_longest(_read_rows(ours), _read_rows(theirs))
         for number, (our_row, their_row) in enumerate(pairs, 1):
             if our_row is None or their_row is None or len(our_row) != len(their_row):
                 yield Mismatch((number,), our_row, their_row)
