@@ -146,11 +146,21 @@ def test_a_graph_typed_by_hand_is_read_as_windows_saves_it(tmp_path, name, text,
     assert only_link(tmp_path / name) == (25_000, None, None)
 
 
-@pytest.mark.parametrize(("declared", "saved"), [("utf-8", "utf-16"), ("gbk", "gbk"), ("x", "gbk")])
-def test_graphml_in_an_encoding_that_the_parser_cannot_use_is_refused(tmp_path, declared, saved):
-    text = f'<?xml version="1.0" encoding="{declared}"?><graphml/>'
+@pytest.mark.parametrize(
+    ("declared", "saved"), [("utf-8", "utf-16"), ("utf-16", "utf-8"), ("gbk", "gbk")]
+)
+def test_graphml_is_unicode_or_else_in_its_declared_encoding(tmp_path, declared, saved):
+    text = "".join(nx.generate_graphml(nx.Graph([("ghent", "?", {"latency": 25})])))
+    text = f'<?xml version="1.0" encoding="{declared}"?>{text.replace("?", "Liège")}'
     (tmp_path / "x.graphml").write_text(text, saved)
-    with pytest.raises(ScenarioError, match=r"not GRAPHML: .*encoding"):
+    assert only_link(tmp_path / "x.graphml") == (25_000, None, None)
+
+
+@pytest.mark.parametrize("declared", ["x", "utf-8"])
+def test_graphml_in_an_unknown_encoding_is_refused(tmp_path, declared):
+    text = f'<?xml version="1.0" encoding="{declared}"?><graphml id="Liège"/>'
+    (tmp_path / "x.graphml").write_text(text, "cp1252")
+    with pytest.raises(ScenarioError, match="not GRAPHML"):
         only_link(tmp_path / "x.graphml")
 
 

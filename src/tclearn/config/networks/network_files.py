@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from xml.etree import ElementTree
 
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.readers.encodings import recognise_unicode
 from tclearn.fl.readers.text import fold_text, split_words
 
 from ..errors import ScenarioError, sanitise_input
@@ -63,6 +64,8 @@ _GML_GRAPH: Final = re.compile(r"^[ \t]*graph\s*\[", re.MULTILINE)
 
 _GML_MANTISSA: Final = re.compile(r'"[^"]*"|#.*|(?<![\w.])(\d+)(?=[eE][+-]?\d)')
 """A string, a comment, or a whole number before an exponent."""
+
+_XML_ENCODING: Final = re.compile(rb"""\s*<\?xml[^>]*encoding=["']([\w-]+)""")
 
 _ATTRIBUTES: Final = {
     **dict.fromkeys(("latency", "delay"), "latency"),
@@ -218,7 +221,10 @@ def _parse_graphml(path: Path) -> "nx.Graph[Any]":
     data = read_bytes(path, str(path), GRAPH_SIZE_MAX)
     if data.count(b"<") > _TAGS_MAX:
         raise ScenarioError(f"{path}: expected at most {_TAGS_MAX} tags, found more")
-    root = ElementTree.fromstring(data.lstrip())  # noqa: S314 (the parser that networkx uses)
+    # The XML parser lacks Asian code pages, and editors leave a declaration that no longer holds.
+    declared = _XML_ENCODING.match(data)
+    text = data.decode(recognise_unicode(data) or (declared[1].decode() if declared else "utf-8"))
+    root = ElementTree.fromstring(text.lstrip())  # noqa: S314 (the parser that networkx uses)
     if len(root.findall(".//{*}graph")) > 1:
         raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
 
