@@ -29,7 +29,7 @@ def test_a_claim_holds_both_digests_and_the_score() -> None:
 
 def test_candidates_errors_and_cohorts_are_imported_without_torch_and_sklearn() -> None:
     program = (
-        "import sys, fl.candidate, fl.cohort, fl.errors\n"
+        "import sys, tclearn.fl.validation.candidate, tclearn.fl.data.cohort, tclearn.fl.errors\n"
         "assert not {'torch', 'sklearn'} & set(sys.modules)\n"
     )
     subprocess.run([sys.executable, "-c", program], check=True)

@@ -16,6 +16,7 @@ from tests.support.systems import needs_links
 
 TEXT = f"""{SMALL}
 data: {{source: ../ward.csv, label: ill, test_fraction: 0 %}}
+secrets: seed
 costs: mine.yaml
 network: {{graph: net.graphml}}
 """

@@ -82,6 +82,7 @@ def test_what_privacy_does_not_cover_keeps_the_words_that_replays_compare(local,
     scenario = SimpleNamespace(
         data=SimpleNamespace(files=["a.csv"]),
         keeps_blocks=True,
+        salt=None,
         notices=[privacy.Unlearn.model_construct()],
         faults=[privacy.Poison.model_construct()],
     )
