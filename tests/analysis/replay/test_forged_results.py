@@ -164,6 +164,20 @@ def test_another_build_compares_all_results(portable, float32, tmp_path, monkeyp
         assert [tclearn.audit(run, level="L5").exit_status for run in runs] == [0, 1, 3, 3, 3]
 
 
+def test_another_build_excuses_no_deleted_result(portable, tmp_path, monkeypatch):
+    later = replace(provenance(), sources=bytes(32))
+    monkeypatch.setattr(inputs, "provenance", lambda: later)
+    without_key, without_column = (shutil.copytree(portable, tmp_path / name) for name in "ab")
+    stated = summary(portable)
+    del stated["verdicts"]["agreement"]
+    (without_key / "run.json").write_text(json.dumps(stated), "utf-8")
+    table = without_column / "metrics/rounds.csv"
+    rows = table.read_text("utf-8").splitlines()
+    table.write_text("".join(row.partition(",")[2] + "\n" for row in rows), "utf-8")
+    for run in without_key, without_column:
+        assert tclearn.audit(run, level="L5").exit_status == 3
+
+
 def test_a_tolerance_skips_no_result_of_own_code(tmp_path):
     (tmp_path / "own.py").write_text("def combine(updates, faulty):\n    return updates.mean(0)\n")
     (tmp_path / "small.yaml").write_text(SMALL + "combination: {rules: [own.py]}")
