@@ -6,6 +6,7 @@ import shutil
 import numpy as np
 import pytest
 import torch
+from PIL import Image
 
 import tclearn
 from tclearn.loading.data import read_data, split_cohort
@@ -24,6 +25,14 @@ QUICK = [
 
 def pictures(folder):
     return class_folders(folder / "scans", ["north", "south"], suffix="jpg")
+
+
+def bit_depths(folder):
+    """The site in the south saves 12 bits."""
+    for file in sorted(pictures(folder).glob("south/*/*")):
+        save_picture(file.with_suffix(".tif"), 16 * np.array(Image.open(file), np.uint16))
+        file.unlink()
+    return folder / "scans"
 
 
 def table(folder):
@@ -56,6 +65,7 @@ def propose(source):
     ("write", "task", "hospitals"),
     [
         (pictures, "classification", ("north", "south")),
+        (bit_depths, "classification", ("north", "south")),
         (table, "classification", ("north", "south")),
         (volumes, "segmentation", None),
         (table_of_volumes, "segmentation", None),
@@ -79,7 +89,8 @@ def test_the_proposed_scenario_runs_and_is_audited_after_the_data_moved(
     outputs = model(measured).flatten(1)
     expected = model.model(torch.tensor(cohort.test_set.features)).flatten(1)
     assert (expected[:, None] - outputs).abs().amax(2).amin(1).max() < 1e-4
-    if write in (pictures, volumes):  # scaled by channel; by image, with batch normalisation
+    assert (scenario.data.prepare.normalise == "bit-depth") == (write is bit_depths)
+    if write in (pictures, bit_depths, volumes):  # each has its own scaling
         assert called("export-model", tmp_path / "run", "--onnx")[0] == 0
         inputs = {"features": measured.flatten(1).float().numpy()}
         onnxruntime = pytest.importorskip("onnxruntime")
