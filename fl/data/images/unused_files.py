@@ -11,7 +11,7 @@ from typing import Final
 from ...errors import DataError
 from ...readers.suffixes import LATER_PICTURE_SUFFIXES, suffix_of
 from .formats import look_like_masks
-from .pairing import FoundFile, is_named_as_mask
+from .pairing import Folders, FoundFile, is_named_as_mask
 
 _DICOM: Final = "DICOM"
 _DICOM_OFFSET: Final = 128
@@ -31,6 +31,12 @@ _UNREAD_FORMATS: Final = {
     ".heic": "HEIC",
     ".avif": "AVIF",
 }
+_CONTAINERS: Final = (
+    *(".npy", ".npz", ".mat", ".h5", ".hdf5", ".raw"),
+    *(".zip", ".tar", ".gz", ".tgz", ".7z", ".rar"),
+)
+"""Arrays and archives. Next to images they are by-products, and elsewhere they may be images."""
+_NOTES: Final = (".txt", ".md", ".pdf", ".csv", ".json", ".xml")
 
 
 def refuse_unread_images(
@@ -38,20 +44,37 @@ def refuse_unread_images(
 ) -> None:
     """Refuse images in a format that tclearn cannot read, unless they have been converted.
 
+    A format that is unknown here is recognised by its place: a folder without readable images that
+    is named like one with them, such as the folder of a class at another site.
+
     Args:
         others: The files below `root` that are not among the readable `images`.
     """
-    converted = {(image.folders[:1], image.stem) for image in images}
-    is_flat = any(not image.folders for image in images) or not images
+    converted = set(map(_identify_case, images))
+    leaves = {image.folders for image in images}
+    with_images = {folders[:end] for folders in leaves for end in range(len(folders) + 1)}
+    usual_places = {(len(image.folders), image.parent) for image in images}
+    remedy = f"convert pictures to PNG and volumes to NIfTI, or move such files out of {root}"
     for file in others:
-        is_overview = not file.folders and not is_flat
-        if is_overview or (file.folders[:1], file.stem) in converted:
+        if images and not file.folders and () not in leaves:
+            continue  # an overview above the folders of images
+        is_converted = _identify_case(file) in converted
+        if not is_converted and (name := _name_unread_format(file.path)):
+            raise DataError(f"{file.path}: {name} images cannot be read; {remedy}")
+
+        suffix = suffix_of(file.path)
+        if not images or file.folders in with_images or suffix in _NOTES:
             continue
-        if name := _name_unread_format(file.path):
+        is_in_usual_place = (len(file.folders), file.parent) in usual_places
+        if is_in_usual_place or (suffix in _CONTAINERS and not is_converted):
             raise DataError(
-                f"{file.path}: {name} images cannot be read; convert pictures to PNG and volumes "
-                f"to NIfTI, or move such files out of {root}"
+                f"{file.path}: its folder has no image that can be read; unpack archives, {remedy}"
             )
+
+
+def _identify_case(file: FoundFile) -> tuple[Folders, str, bool]:
+    """Return what a file shares with its conversion: its site, its name, and being a mask."""
+    return file.folders[:1], file.stem, is_named_as_mask(file)
 
 
 def _name_unread_format(path: Path) -> str | None:
@@ -67,7 +90,7 @@ def _name_unread_format(path: Path) -> str | None:
 
 
 def refuse_converted_twins(images: Sequence[FoundFile]) -> None:
-    """Refuse a TIFF or BMP file next to its conversion, which would count as another patient."""
+    """Refuse a picture next to its conversion, which would count as another patient."""
     first_files: dict[tuple[tuple[str, ...], str], Path] = {}
     for image in images:
         first = first_files.setdefault((image.folders, image.stem), image.path)

@@ -77,6 +77,33 @@ def test_images_that_cannot_be_read_are_refused(tmp_path, name):
         read(tmp_path)
 
 
+@pytest.mark.parametrize("name", ["c/ill/1.czi", "c/ill/1.npy", "c/1.mat", "c/scans.zip"])
+def test_a_site_with_only_files_of_an_unknown_format_is_refused(tmp_path, name):
+    write(class_folders(tmp_path, ["a", "b"]) / name, b"?")
+    with refused(f"{tmp_path / name}: its folder has no image that can be read"):
+        read(tmp_path)
+
+
+@pytest.mark.parametrize("suffix", ["nrrd", "npy"])
+def test_an_image_is_no_conversion_of_its_unreadable_mask(tmp_path, suffix):
+    save_pairs(tmp_path, "a/images/{}.png", "a/masks/{}.png", IMAGES, MASKS)
+    save_picture(tmp_path / "b/images/00.png", IMAGES[0])
+    write(tmp_path / f"b/masks/00.{suffix}", b"?")
+    with refused(f"00.{suffix}: "):
+        read(tmp_path)
+
+
+def test_notes_and_by_products_are_skipped(tmp_path):
+    class_folders(tmp_path, ["a", "b"])
+    for name in ("all.zip", "a/all.zip", "a/ill/features.npy", "c/ill/none.txt", "code/train.py"):
+        write(tmp_path / name, b"?")
+    assert len(read(tmp_path)) == 48
+
+
+def test_a_jpeg_that_a_browser_has_named_jfif_is_read(tmp_path):
+    assert len(read(class_folders(class_folders(tmp_path, ["a"]), ["b"], suffix="jfif"))) == 48
+
+
 def test_a_folder_of_dicom_alone_gets_the_same_advice(tmp_path):
     write(tmp_path / "1.dcm", DICOM)
     with refused("DICOM images cannot be read"):
