@@ -74,9 +74,8 @@ def test_epochs_that_the_user_sets_replace_the_generated_steps(tmp_path, starter
     assert (training.epochs, training.steps) == (7, None)
     with pytest.warns(DroppedSettingWarning, match="training.steps"):
         check = inspect_data_file(str(tmp_path), ["training.epochs=7"])
-    assert {"epochs", "steps"} & yaml.safe_load(check.first_scenario)["training"].keys() == {
-        "epochs"
-    }
+    keys = yaml.safe_load(check.first_scenario)["training"]
+    assert (keys["epochs"], keys.get("steps")) == (7, None)
 
 
 @pytest.mark.parametrize(("count", "hospitals"), [(28, 1), (40, 2)])

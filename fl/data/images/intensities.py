@@ -19,8 +19,12 @@ _HARMLESS_GAP: Final = 0.2
 """The difference in brightness or contrast that a network ignores, in deviations of an image."""
 _CORRELATION_MIN: Final = 0.5
 """The correlation from which the mean images of two sites count as the same, or as negatives."""
+_STANDARD_ERRORS_MIN: Final = 5
+"""By how many standard errors such a correlation must differ from zero."""
 _SKEWNESS_MIN: Final = 0.3
 """The skewness from which an image has a clear tail of bright or of dark pixels."""
+
+_Patterns = npt.NDArray[np.float32]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -33,7 +37,7 @@ class Intensities:
     """The mean and the deviation of each channel, float64[n, 2, channels]."""
     extremes: Measurements
     """The lowest and the highest value, float64[n, 2]."""
-    patterns: npt.NDArray[np.float32]
+    patterns: _Patterns
     """The same few pixels of each image, standardised, float32[n, pixels]; padding is 0."""
 
 
@@ -133,18 +137,32 @@ def _are_opposite(sample: Intensities, *sites: int) -> bool:
     at_sites = [sample.sites == site for site in sites]
     if min(map(np.count_nonzero, at_sites)) < _GROUP_SIZE_MIN:
         return False
-    one, other = (sample.patterns[rows].mean(axis=0) for rows in at_sites)
-    overlap = one @ other
-    if abs(overlap) > _CORRELATION_MIN * np.linalg.norm(one) * np.linalg.norm(other):
-        return bool(overlap < 0)
+    one, other = (sample.patterns[rows] for rows in at_sites)
     skewness = (sample.patterns**3).mean(axis=1)
+    if overlap := _compare_layouts(one, other):
+        # Mirrored images, such as those of left and right breasts, keep their histogram.
+        lower, higher = sorted(np.median(skewness[rows]) for rows in at_sites)
+        return bool(overlap < 0 and lower < _SKEWNESS_MIN and higher > -_SKEWNESS_MIN)
     for label in np.unique(sample.labels):
         groups = [skewness[rows & (sample.labels == label)] for rows in at_sites]
         if min(map(len, groups)) >= _GROUP_SIZE_MIN:
-            lower, higher = sorted(groups, key=np.median)
+            darker, brighter = sorted(groups, key=np.median)
             if (
-                np.quantile(lower, 0.75) < -_SKEWNESS_MIN
-                and np.quantile(higher, 0.25) > _SKEWNESS_MIN
+                np.quantile(darker, 0.75) < -_SKEWNESS_MIN
+                and np.quantile(brighter, 0.25) > _SKEWNESS_MIN
             ):
                 return True
     return False
+
+
+def _compare_layouts(one: _Patterns, other: _Patterns) -> int:
+    """Return 1 if two groups of images are bright in the same places, -1 if in opposite, else 0."""
+    means = one.mean(axis=0), other.mean(axis=0)
+    overlap = means[0] @ means[1]
+    if abs(overlap) <= _CORRELATION_MIN * np.linalg.norm(means[0]) * np.linalg.norm(means[1]):
+        return 0
+    # The means of smooth images without a common layout often correlate by chance.
+    for overlaps in (one @ means[1], other @ means[0]):
+        if abs(overlap) <= _STANDARD_ERRORS_MIN * overlaps.std(ddof=1) / len(overlaps) ** 0.5:
+            return 0
+    return 1 if overlap > 0 else -1

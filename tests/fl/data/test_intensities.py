@@ -110,6 +110,26 @@ def test_the_site_whose_images_are_negatives_is_found(tmp_path, draw, inverted, 
     assert find_inverted_sites(read(write_sites(tmp_path, draw, inverted=inverted))) == [expected]
 
 
+@pytest.mark.parametrize("seed", range(6))
+def test_smooth_images_without_a_common_layout_are_no_negatives(tmp_path, seed):
+    rng = np.random.default_rng(seed)
+
+    def gradient(_, __):
+        return 0.5 + np.tensordot(rng.normal(0, 0.01, 2), np.mgrid[-8:8, -8:8], 1)
+
+    assert find_inverted_sites(read(write_sites(tmp_path, gradient))) == []
+
+
+def test_mirrored_images_are_no_negatives(tmp_path):
+    rng = np.random.default_rng(0)
+    for number in range(60):
+        site, pixels = number % 3, rng.integers(0, 30, (16, 16), np.uint8)
+        pixels[:, : rng.integers(5, 8)] += 150
+        path = tmp_path / "abc"[site] / "xy"[number % 2] / f"{number}.png"
+        save_picture(path, pixels if site else pixels[:, ::-1])
+    assert find_inverted_sites(read(tmp_path)) == []
+
+
 def test_an_inverted_site_stops_the_check_until_it_is_confirmed(tmp_path):
     folder = str(write_sites(tmp_path, organ, inverted="c"))
     stopped = inspect_data_file(folder)
