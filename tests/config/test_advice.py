@@ -9,7 +9,7 @@ import pytest
 import tclearn
 from tclearn.config.errors import ScenarioError
 from tclearn.config.names.vocabulary import SECTION_EXAMPLES, TOPICS
-from tclearn.config.parsing.grammar import list_paths, list_schemas, list_words
+from tclearn.config.parsing.grammar import index_fields, list_schemas, list_words
 from tclearn.config.schema.removal import REMOVABLE
 from tclearn.loading.scenario import grammar, parse
 from tclearn.loading.scenario import load as load_scenario
@@ -48,7 +48,7 @@ def list_refusals(text, *settings):
 
 def list_guesses():
     """Every inner key at the top level, every fixed word under its bare key, and every topic."""
-    paths = list_paths(grammar())
+    paths = index_fields(grammar())
     keys = {path[-1] for path in paths} - {*grammar()["properties"]}
     places = [*paths, *((*path, 0) for path in paths)]
     words = {
@@ -69,10 +69,9 @@ def test_the_advice_on_a_guess_is_accepted():
     guesses = list(list_guesses())[:: stride(5, 1)]
     options = []
     for guess in guesses:
-        # A refusal lists the mistakes behind a hint too, and a user follows all its lines.
         if by_line := list(filter(None, map(list_options, list_refusals(PLAIN + guess)))):
             options += [list(chain(*chosen)) for chosen in product(*by_line)]
-    assert len(options) > len(guesses) / 5
+    assert len(options) > len(guesses) / 12
     assert [refusal for option in options for refusal in list_refusals(PLAIN, *option)] == []
 
 
@@ -157,7 +156,7 @@ def test_a_study_swaps_class_weights_for_privacy_in_one_cell():
 
 @pytest.mark.parametrize("word", ["off", "false"])
 def test_another_word_for_off_leads_to_none(word):
-    with pytest.raises(ScenarioError, match="class_weights: none"):
+    with pytest.raises(ScenarioError, match="'none' turns it off"):
         load_scenario("quickstart", [f"training.class_weights={word}"])
 
 

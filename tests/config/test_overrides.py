@@ -9,7 +9,7 @@ import pytest
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
 from tclearn.config.overrides.changes import split_setting
 from tclearn.config.parsing.document import find
-from tclearn.config.parsing.grammar import list_keys, list_paths, list_schemas, list_words
+from tclearn.config.parsing.grammar import index_fields, list_keys, list_schemas, list_words
 from tclearn.config.parsing.selectors import select_hospital
 from tclearn.loading.scenario import grammar, load, parse, resolve_scenario
 from tclearn.studies.definition import source as studies
@@ -91,7 +91,7 @@ def test_every_section_that_the_schema_lets_a_name_stand_for_has_spellings():
     def list_types(path):
         return {str(schema.get("type")) for schema in list_schemas(path, grammar())}
 
-    sections = (path for path in list_paths(grammar()) if len(path) == 1)
+    sections = (path for path in index_fields(grammar()) if len(path) == 1)
     named = {path for path in sections if {"object", "string"} <= list_types(path)}
     assert named
     assert named <= {section for section, _, _ in SPELLINGS}

@@ -146,10 +146,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"hospitals": []}, "hospitals: expected at least 1 entry, found 0"),
     (
         {"hospitals": ["a", 2]},
-        (
-            "hospitals.1: expected text, found 2; give a count or names. "
-            "A study's 'sweep' can list several counts"
-        ),
+        "hospitals.1: expected text, found 2",
     ),
     (
         {"model": {"kind": "mlp", "hidden": [4096] * 8}},
@@ -165,21 +162,22 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         {"faults": {}},
         (
             "faults: expected a list, found a mapping"
-            "; begin each entry with '- ', or put them between [ and ]"
+            "; write a line such as faults: [{kind: poison, hospital: [1, 2], attack: sign-flip}]"
         ),
     ),
     (
         {"protocol": {"quorum_sets": "nodes.json"}},
         (
             "protocol.quorum_sets: expected a mapping of keys to values, found 'nodes.json'"
-            "; to simulate a file's network, convert it: tclearn quorums FILE --scenario OUT"
+            "; write a line such as "
+            "protocol.quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}}"
         ),
     ),
     (
         {"protocol": "majority"},
         (
             "protocol: expected a mapping of keys to values, found 'majority'"
-            "; write protocol.name: majority"
+            "; write a line such as protocol: scp"
         ),
     ),
     (
@@ -276,14 +274,14 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         {"faults": [{"kind": "delay", "hospital": "hospital-1"}]},
         (
             "faults.0.extra: missing; the additional delay of each message; several delays add up"
-            "; for example: {kind: delay, hospital: 3, extra: 200 ms}"
+            "; for example: extra: 200 ms"
         ),
     ),
     (
         {"faults": [7]},
         (
             "faults.0: expected a mapping of keys to values, found 7"
-            "; for example: {kind: poison, hospital: [1, 2], attack: sign-flip}"
+            "; write a line such as faults: [{kind: poison, hospital: [1, 2], attack: sign-flip}]"
         ),
     ),
     # names
@@ -539,7 +537,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         {"faults": [{"kind": "delay", "hospital": "hospital-1"}]},
         (
             "faults.0.extra: missing; the additional delay of each message; several delays add up"
-            "; for example: {kind: delay, hospital: 3, extra: 200 ms}"
+            "; for example: extra: 200 ms"
         ),
     ),
     (

@@ -1,7 +1,7 @@
 """Lists changes to a scenario, with the keys taken from its schema."""
 
 from tclearn.config.parsing.document import find
-from tclearn.config.parsing.grammar import list_keys, list_paths, list_schemas, list_words
+from tclearn.config.parsing.grammar import index_fields, list_keys, list_schemas, list_words
 from tclearn.loading.scenario import grammar
 
 OF_THE_STUDY = ("scenario", "seed", "description", "expect")
@@ -10,7 +10,7 @@ VALUES = {"integer": [3], "number": [0.25], "boolean": [True], "string": ["20 ms
 
 def list_changes(tree):
     """Each key of the schema and of the base's lists, with a value of each type that it takes."""
-    paths = [path for path in list_paths(grammar()) if path[0] not in OF_THE_STUDY]
+    paths = [path for path in index_fields(grammar()) if path[0] not in OF_THE_STUDY]
     lists = [path for path in paths if isinstance(find(tree, path), list) and find(tree, path)]
     for path in lists:
         entry = (*path, len(find(tree, path)) - 1)

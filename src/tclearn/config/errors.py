@@ -7,7 +7,7 @@ from typing import Final
 
 from tclearn.errors import Error
 
-from .mistakes import Mistake, MistakeKind
+from .mistakes import Mistake
 
 SHOWN_MAX: Final = 80
 """The most characters of user input that a message quotes."""
@@ -36,17 +36,9 @@ class DataMismatchError(ScenarioError):
     The caller that has the file adds the location with `Document.locating`.
     """
 
-    kind = MistakeKind.MISFIT
-
     def __str__(self) -> str:
         path, message = self.args
         return f"{'.'.join(map(str, path))}: {message}"
-
-
-class UnknownTagError(DataMismatchError):
-    """A selector names a tag that no hospital has."""
-
-    kind = MistakeKind.UNKNOWN_TAG
 
 
 class InputChangedError(Error):

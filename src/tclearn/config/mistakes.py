@@ -1,7 +1,6 @@
-"""Structured errors in a scenario or study, each with its kind, YAML path and source location."""
+"""Structured errors in a scenario or study, each with its YAML path and source location."""
 
 from dataclasses import dataclass
-from enum import Enum, auto
 from typing import TypeAlias
 
 Path: TypeAlias = tuple[str | int, ...]
@@ -29,21 +28,6 @@ class Place:
         return f"{position}: {self.setting}" if self.setting else position
 
 
-class MistakeKind(Enum):
-    """What is wrong with a value."""
-
-    MISSING = auto()
-    """A required key is absent."""
-    UNKNOWN_KEY = auto()
-    """The section has no such key."""
-    WRONG_VALUE = auto()
-    """The value is of another type, or out of range."""
-    UNKNOWN_TAG = auto()
-    """The value selects hospitals by a tag that none has."""
-    MISFIT = auto()
-    """The value conflicts with other values, or with the files that they name."""
-
-
 @dataclass(frozen=True, slots=True)
 class Mistake:
     """One error of a file."""
@@ -52,11 +36,7 @@ class Mistake:
     """The keys and indices that lead to the value; empty if the mistake is in no single value."""
     sentence: str
     """The error message: what was expected and found, and what to write instead."""
-    kind: MistakeKind = MistakeKind.MISFIT
+    is_relation: bool = True
+    """Whether the error is a cross-field one, which also depends on other values."""
     place: Place | None = None
     """Where the value was written; None until `Document.locate` has filled it in."""
-
-    @property
-    def is_relation(self) -> bool:
-        """Whether the error is a cross-field one, which also depends on other values."""
-        return self.kind in (MistakeKind.MISFIT, MistakeKind.UNKNOWN_TAG)

@@ -213,17 +213,17 @@ def test_an_override_applies_to_the_base_that_a_later_one_names(base):
     assert first_cell({"base": "none"}, "model.hidden.0=9", "base=base.yaml").model.hidden == (9, 4)
 
 
-def test_a_mistake_keeps_its_kind_its_path_and_its_place(base):
+def test_a_mistake_keeps_its_path_and_its_place(base):
     text = "study: x\nbase: base.yaml\nquestion.of: halt\nfaults.0.extra: soon"
     with pytest.raises(ScenarioError) as caught:
         planned(text, "training.zzz=1")
     found = [
-        (mistake.kind.name, mistake.path, mistake.place.line, mistake.place.is_override)
+        (mistake.path, mistake.place.line, mistake.place.is_override)
         for mistake in caught.value.mistakes
     ]
     assert found == [
-        ("UNKNOWN_KEY", ("training", "zzz"), 0, True),
-        ("WRONG_VALUE", ("faults", 0, "extra"), 4, False),
+        (("training", "zzz"), 0, True),
+        (("faults", 0, "extra"), 4, False),
     ]
 
 

@@ -60,7 +60,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         ASKED + "sweep:\n  protocl.name: [scp]\n",
         (),
-        "x.yaml:5: sweep.protocl.name: unknown key; did you mean 'protocol.name'?",
+        "x.yaml:5: sweep.protocl.name: unknown key; did you mean 'protocol'?",
     ),
     (
         ASKED + "sweep:\n  protocol.nme: [scp]\n",

@@ -12,7 +12,7 @@ from typing import Any, Final
 from pydantic_core import PydanticCustomError
 
 from ..constraints.checks import DEPTH_MAX
-from ..errors import DataMismatchError, UnknownTagError, sanitise_input
+from ..errors import DataMismatchError, sanitise_input
 from ..mistakes import Path as YamlPath
 from ..names.hints import suggest_known
 from ..names.site_names import hospital_name
@@ -272,7 +272,7 @@ def _resolve_tags(document: Document) -> None:
         if value not in by_tag:
             advice = suggest_known(value, by_tag) if by_tag else "the scenario has no 'tags'"
             problem = f"no hospital has the tag '{sanitise_input(value)}'"
-            raise UnknownTagError(path, f"{problem}; {advice}")
+            raise DataMismatchError(path, f"{problem}; {advice}")
         return by_tag[value]
 
     for path, entries in _find(document, _LISTS):

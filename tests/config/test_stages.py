@@ -1,4 +1,4 @@
-"""One refusal names all independent mistakes, invents none, and leads to a file that loads."""
+"""A file is checked in stages. No refusal invents a mistake, and together they name all."""
 
 import json
 import random
@@ -65,13 +65,16 @@ def refuse(text):
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_a_refusal_names_exactly_the_lines_with_a_mistake(seed):
+def test_successive_refusals_name_exactly_the_lines_with_a_mistake(seed):
     chosen = random.Random(seed).sample(sorted(MISTAKES), 1 + seed % 9)
-    lines = STUDY.splitlines()
-    for number in chosen:
-        lines[number - 1] = lines[number - 1].replace(*MISTAKES[number])
-    named = [int(message.split(":")[1]) for message in refuse("\n".join(lines))]
-    assert sorted(named) == sorted(chosen)
+    left = set(chosen)
+    while left:
+        lines = STUDY.splitlines()
+        for number in left:
+            lines[number - 1] = lines[number - 1].replace(*MISTAKES[number])
+        named = {int(message.split(":")[1]) for message in refuse("\n".join(lines))}
+        assert named <= left
+        left -= named
 
 
 @pytest.mark.parametrize(
@@ -81,16 +84,10 @@ def test_a_refusal_names_exactly_the_lines_with_a_mistake(seed):
         ("rounds: x\nfaults: [{kind: silence, hospital: 1, from_round: 20}]", ["rounds"]),
         ("training: odd\nselection: {}", ["training.scheme"]),
         ("nodes: [a, b]\nfaults: [{kind: crash, hospital: 2}]", ["nodes"]),
-        ("data: {partition: non-iid}", ["data.partition", "data.alpha"]),
-        ("epochs: many", ["epochs", "training.epochs"]),
-        (
-            "faults: [{type: crash, node: 9}]",
-            ["faults.0.kind", "faults.0.node", "faults.0.hospital"],
-        ),
-        ("seed: x\nfaults: [{kind: crash, hospital: land=be}]", ["seed", "faults.0.hospital"]),
+        ("seed: x\nepochs: 3\nnetwork.latency: 20", ["seed", "epochs", "network.latency"]),
     ],
 )
-def test_what_a_hint_uncovers_is_reported_but_no_consequence_of_a_mistake(text, paths):
+def test_a_stage_reports_all_its_mistakes_but_none_of_their_consequences(text, paths):
     assert [message.split(": ")[1] for message in refuse(text)] == paths
 
 
@@ -128,12 +125,18 @@ def test_what_a_hint_uncovers_is_reported_but_no_consequence_of_a_mistake(text, 
         ),
     ],
 )
-def test_the_hints_of_one_refusal_lead_to_a_file_that_loads(text, hints):
-    messages = refuse(text)
-    assert len(messages) == len(hints)
-    for guess, hint in hints.items():
-        assert all(line.strip() in "".join(messages) for line in hint.splitlines())
-        text = text.replace(guess, hint)
+def test_the_hints_lead_to_a_file_that_loads(text, hints):
+    left = dict(hints)
+    while left:
+        message = "".join(refuse(text))
+        given = [
+            guess
+            for guess, hint in left.items()
+            if all(line.strip() in message for line in hint.splitlines())
+        ]
+        assert given
+        for guess in given:
+            text = text.replace(guess, left.pop(guess))
     load(text)
 
 
@@ -155,7 +158,7 @@ def test_the_advised_file_weighs_votes():
 
 def test_the_example_for_the_fault_of_a_study_names_no_hospital():
     (message,) = refuse(STUDY.replace("silence", "delay"))
-    study = planned(STUDY.replace("{kind: silence}", message.partition("example: ")[2]))
+    study = planned(STUDY.replace("silence", "delay, " + message.partition("example: ")[2]))
     assert study.families[0].task.fault["kind"] == "delay"
 
 
