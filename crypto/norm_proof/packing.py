@@ -7,12 +7,10 @@ Source: docs/spec/norm-proof.md.
 """
 
 import math
-from collections.abc import Iterator
 from dataclasses import dataclass
 from fractions import Fraction
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ..errors import ProofError
 from .residues import Ints
@@ -65,8 +63,10 @@ def pack(values: Ints, bits: int) -> bytes:
     groups = np.zeros((values.size // 8 + 1, 8), np.uint64)
     groups.reshape(-1)[: values.size] = values.reshape(-1)
     rows = np.zeros((len(groups), bits + 8), np.uint8)
-    for index, (words, shift) in enumerate(_words(rows, bits)):
-        words |= groups[:, index] << shift  # `words` is a view, so this writes into `rows`
+    for index in range(8):
+        start, shift = divmod(index * bits, 8)
+        words = np.ndarray((len(rows),), "<u8", rows, start, rows.strides[:1])
+        words |= groups[:, index] << np.uint64(shift)  # a view, so this writes into `rows`
     return rows[:, :bits].tobytes()[: _count_bytes(values.size * bits)]
 
 
@@ -76,28 +76,15 @@ def unpack(data: bytes, count: int, bits: int) -> Ints:
     Raises:
         ProofError: The last bits are not zeros.
     """
-    groups = np.empty((count // 8 + 1, 8), np.uint64)
-    rows = np.zeros((len(groups), bits + 8), np.uint8)
-    padded = data.ljust(len(groups) * bits, b"\0")
-    rows[:, :bits] = np.frombuffer(padded, np.uint8).reshape(len(groups), bits)
-    for index, (words, shift) in enumerate(_words(rows, bits)):
-        np.right_shift(words, shift, out=groups[:, index])
-    groups &= np.uint64((1 << bits) - 1)
-    integers = groups.reshape(-1).view(np.int64)
+    # Eight integers fill a row of `bits` bytes. A word starts at each byte, so words overlap.
+    row_count = count // 8 + 1
+    padded = data.ljust(row_count * bits + 8, b"\0")
+    words = np.ndarray((row_count, bits), "<i8", padded, strides=(bits, 1))
+    starts, shifts = np.divmod(np.arange(8) * bits, 8)
+    integers: Ints = ((words[:, starts] >> shifts) & ((1 << bits) - 1)).reshape(-1)
     if integers[count:].any():
         raise ProofError("expected zeros up to the last byte, found a one")
     return integers[:count]
-
-
-def _words(rows: NDArray[np.uint8], bits: int) -> Iterator[tuple[NDArray[np.uint64], np.uint64]]:
-    """For each of the eight integers of a row, yield a view of its word and its offset in bits.
-
-    Eight integers take whole bytes. Words overlap, and are not aligned.
-    """
-    for index in range(8):
-        start, shift = divmod(index * bits, 8)
-        words = np.ndarray((len(rows),), "<u8", rows, start, rows.strides[:1])
-        yield words, np.uint64(shift)
 
 
 def encode_response(code: Response, array: Ints) -> bytes:
@@ -133,8 +120,8 @@ def decode_response(code: Response, data: bytes) -> Ints:
         raise ProofError(f"expected entries of {code.entry_max} at most, found a larger one")
 
     magnitudes = (high << code.low_bits) + (words & ((1 << code.low_bits) - 1))
-    negative = (words >> code.low_bits).astype(bool)
-    if (negative & (magnitudes == 0)).any():
+    signs = words >> code.low_bits
+    if (signs > magnitudes).any():
         raise ProofError("expected zero without a sign, found a negative zero")
-    entries: Ints = np.where(negative, -magnitudes, magnitudes).reshape(code.shape)
+    entries: Ints = (magnitudes * (1 - 2 * signs)).reshape(code.shape)
     return entries

@@ -19,7 +19,8 @@ Source: docs/spec/norm-proof.md.
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from itertools import zip_longest
+from functools import cache
+from itertools import accumulate, pairwise
 from typing import Final
 
 import numpy as np
@@ -92,17 +93,14 @@ def squares(params: Params, left: Hat, right: Hat) -> Ints:
         left: complex[128, columns, a].
         right: complex[128, columns, b].
     """
-    per_layer = []
-    start = 0
-    # The equations of inequalities square only their slack, so their width is 0.
-    for index, width in zip_longest(range(params.equations), params.norm_widths, fillvalue=0):
-        stop = start + width
-        slack = params.payload + index
-        total = matrix_product(left[:, start:stop].conj().transpose(0, 2, 1), right[:, start:stop])
-        total += matrix_product(left[:, slack].conj()[:, :, None], right[:, slack][:, None, :])
-        per_layer.append(total)
-        start = stop
-    return np.stack(per_layer)
+    slack = slice(params.payload, params.payload + params.equations)
+    products = left[:, slack, :, None].conj() * right[:, slack, None, :]
+    totals = inverse(products.transpose(1, 2, 3, 0))
+    # The equations of inequalities come last, and square only their slack.
+    for index, (start, stop) in enumerate(pairwise(accumulate(params.norm_widths, initial=0))):
+        conjugates = left[:, start:stop].conj().transpose(0, 2, 1)
+        totals[index] += matrix_product(conjugates, right[:, start:stop])
+    return totals
 
 
 def split_squares(params: Params, split: Hat) -> Ints:
@@ -162,9 +160,8 @@ def linear_forms(weights: Weights, mixture: Mixture, challenges: Ints) -> Forms:
     projections = sum_residues(multiply(mixed[:, None], weights.theta[:, :, None]), 0)
     hats = transform(challenges)
     first, second = pairs(len(challenges))
-    quadratic = np.concatenate(
-        [inverse(hats * hats), inverse(hats[first] * hats[second]), challenges, _ONE]
-    )
+    products = inverse(np.concatenate([hats * hats, hats[first] * hats[second]]))
+    quadratic = np.concatenate([products, challenges, _ONE])
     return Forms(mixture, projections, quadratic)
 
 
@@ -180,6 +177,7 @@ def apply_forms(forms: Forms, rows: Ints) -> tuple[Ints, Ints]:
     return modulo(f_1), small_inner_product(forms.quadratic, rest)
 
 
+@cache
 def pairs(count: int) -> tuple[Ints, Ints]:
     """Return the indices i and j of all pairs i < j, in the order of E_ij."""
     first, second = np.triu_indices(count, k=1)

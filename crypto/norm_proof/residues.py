@@ -9,6 +9,7 @@ primes that are 5 modulo 8.
 """
 
 from collections.abc import Sequence
+from functools import cache
 from typing import Final, TypeAlias, TypeVar
 
 import numpy as np
@@ -49,16 +50,25 @@ def fold(limbs: Sequence[Ints] | Ints, bits: int, modulus: int = Q) -> Ints:
     """Return the sum of limbs[l] * 2^(bits * l) modulo q, or another prime of 54 or 55 bits.
 
     Args:
-        limbs: Along the first axis, least significant first; of any sign and below 2^51.
-        bits: Bits between one limb and the next, 27 at most.
+        limbs: Along the first axis, least significant first; of any sign. Their absolute values
+            add up to less than 2^56.
+        bits: Bits between one limb and the next.
         modulus: The prime.
     """
-    total = limbs[-1]
-    for limb in limbs[-2::-1]:
-        # The total stays below 2^55, so the shifted one is below 2^82 and the quotient exact to 1.
-        quotient = np.rint((total.astype(np.float64) * 2.0**bits + limb) * (1.0 / modulus))
-        total = total * np.int64(1 << bits) + limb - quotient.astype(np.int64) * modulus
+    stacked = np.asarray(limbs)
+    powers, shares = _list_powers(len(stacked), bits, modulus)
+    # As in `multiply`: the quotient is below 2^55, so with up to 8 limbs it is off by less than 64.
+    quotient = np.einsum("l,l...->...", shares, stacked.astype(np.float64))
+    total: Ints = np.einsum("l,l...->...", powers, stacked)
+    total -= quotient.astype(np.int64) * modulus
     return modulo(total, modulus)
+
+
+@cache
+def _list_powers(count: int, bits: int, modulus: int) -> tuple[Ints, NDArray[np.float64]]:
+    """Return the residues of 2^(bits * l) that are nearest to zero, and their shares of q."""
+    powers = centre(np.array([pow(2, bits * place, modulus) for place in range(count)]), modulus)
+    return powers, powers / modulus
 
 
 def sum_residues(terms: Ints, axis: int) -> Ints:
@@ -69,8 +79,7 @@ def sum_residues(terms: Ints, axis: int) -> Ints:
 
 def centre(a: Ints, modulus: int = Q) -> Ints:
     """Return the residues nearest to zero: in [-(q - 1)/2, (q - 1)/2]."""
-    residues = modulo(a, modulus)
-    return np.where(residues > modulus // 2, residues - modulus, residues)
+    return a - (a + modulus // 2) // modulus * modulus
 
 
 def largest(a: Ints) -> int:
@@ -98,12 +107,13 @@ def squared_norm(a: Ints) -> int:
     Raises:
         ProofError: An entry is 2^40 or larger.
     """
-    if largest(a) >= NORM_ENTRY_MAX:
-        raise ProofError(f"expected entries below 2^40, found one of {largest(a)}")
+    entry = largest(a)
+    if entry >= NORM_ENTRY_MAX:
+        raise ProofError(f"expected entries below 2^40, found one of {entry}")
     # A chunk's sum of squares fits into int64 if its entries have 20 bits. Larger entries are
     # split into two such halves, and the partial sums are joined as Python integers.
     flat = a.reshape(-1)
-    small = largest(a) < 2**20
+    small = entry < 2**20
     total = 0
     for start in range(0, flat.size, _NORM_CHUNK):
         part = flat[start : start + _NORM_CHUNK]

@@ -50,6 +50,7 @@ The rounding error grows with the terms, and must stay far below `ROUNDING_MAX` 
 """
 
 _TWIST: Final = np.exp(-2j * np.pi * np.arange(H) / (2 * N))
+_UNTWIST: Final = _TWIST.conj() / H
 
 
 def transform(a: NDArray[Any]) -> Hat:
@@ -68,22 +69,19 @@ def inverse(a: Hat) -> Ints:
     Raises:
         ProofError: An entry is not near an integer, or is too large to tell.
     """
-    folded = np.fft.ifft(a, axis=-1)
-    folded *= _TWIST.conj()
-    exact = np.empty((*folded.shape[:-1], N))
-    exact[..., :H] = folded.real
-    np.negative(folded.imag, out=exact[..., H:])
-    rounded: NDArray[np.float64] = np.rint(exact)
-    if exact.size:
-        exact -= rounded
-        distance = max(float(exact.max()), -float(exact.min()))
-        size = max(float(rounded.max()), -float(rounded.min()))
-        if not (distance < ROUNDING_MAX and size < INTEGER_MAX):  # a NaN fails as well
-            raise ProofError(
-                "arithmetic out of range: expected integers below 2^51, found one of about "
-                f"{size:.3g} that is {distance:.3g} from an integer"
-            )
-    return rounded.astype(np.int64)
+    folded = np.fft.ifft(a, norm="forward", out=np.empty(a.shape, np.complex128))
+    folded *= _UNTWIST
+    exact = folded.view(np.float64)  # real and imaginary parts alternate
+    rounded = np.rint(exact)
+    exact -= rounded
+    distance = np.abs(exact, out=exact).max(initial=0)
+    size = np.abs(rounded, out=exact).max(initial=0)
+    if not (distance < ROUNDING_MAX and size < INTEGER_MAX):  # a NaN fails as well
+        raise ProofError(
+            "arithmetic out of range: expected integers below 2^51, found one of about "
+            f"{size:.3g} that is {distance:.3g} from an integer"
+        )
+    return np.concatenate([rounded[..., ::2], -rounded[..., 1::2]], axis=-1).astype(np.int64)
 
 
 def matrix_product(left: Hat, right: Hat) -> Ints:
@@ -110,13 +108,13 @@ def balanced_limbs(a: Ints, count: int, bits: int) -> Ints:
 
     Each digit is in [-2^(bits - 1), 2^(bits - 1)), except the last, which takes all that remains.
     """
-    limbs = np.empty((count, *a.shape), dtype=np.int64)
-    rest = a
-    for index in range(count - 1):
-        high = (rest + (1 << (bits - 1))) >> bits
-        limbs[index] = rest - (high << bits)
-        rest = high
-    limbs[-1] = rest
+    half = 1 << (bits - 1)
+    places = range(0, count * bits, bits)
+    # With half of the base added to each lower digit, these are ordinary digits.
+    raised = a + sum(half << place for place in places[:-1])
+    limbs: Ints = raised >> np.array(places).reshape(count, *[1] * a.ndim)
+    limbs[:-1] &= 2 * half - 1
+    limbs[:-1] -= half
     return limbs
 
 

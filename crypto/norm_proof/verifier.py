@@ -246,11 +246,10 @@ def masked_relations(
     """
     c_0 = single_challenges("c0", proof.tau_5, 1, matrices.params.edition)
     top, opened = open_garbage(matrices, split_vectors(proof.z_s[None]), proof.z_s, split=True)
-    rows = modulo(small_product(c_0, np.concatenate([proof.t_b1, proof.t_b2])) - opened)
-    f_1, f_2 = apply_forms(linear_forms(weights, mixture, challenges), rows)
-    w_0 = modulo(top - small_product(c_0, proof.t_0))
-    public_terms = small_product(c_0, np.stack(targets))
-    return w_0, modulo(f_1 - public_terms[0]), modulo(f_2 - public_terms[1])
+    public = np.concatenate([proof.t_0, proof.t_b1, proof.t_b2, targets])
+    t_0, t_b, (v_1, v_2) = np.split(small_product(c_0, public), [KAPPA_0, -len(targets)])
+    f_1, f_2 = apply_forms(linear_forms(weights, mixture, challenges), modulo(t_b - opened))
+    return modulo(top - t_0), modulo(f_1 - v_1), modulo(f_2 - v_2)
 
 
 def _check_digest(what: str, *, expected: bytes, actual: bytes) -> None:

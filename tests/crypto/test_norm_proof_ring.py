@@ -71,6 +71,16 @@ def test_limbs_are_folded_exactly(limbs: list[int]) -> None:
         assert fold([array(limb) for limb in limbs], bits)[0] == expected
 
 
+@pytest.mark.parametrize("modulus", [Q, 2**55 - 55, 3 * 2**52 + 1])
+@pytest.mark.parametrize("count", [2, 5, 8])
+def test_the_largest_limbs_are_folded_exactly(count: int, modulus: int) -> None:
+    limit = 2**56 // count
+    limbs = rng(count).choice([-1, 1], (count, 500)) * (limit - rng(0).integers(1, 2**20, 500))
+    for bits in (13, 18, 27):
+        expected = sum(limb << bits * place for place, limb in enumerate(limbs.astype(object)))
+        assert fold(limbs, bits, modulus).tolist() == (expected % modulus).tolist()
+
+
 @given(a=residues | edges)
 def test_residues_are_split_and_put_together(a: int) -> None:
     limbs = q_limbs(array(a))
