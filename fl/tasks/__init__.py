@@ -31,6 +31,11 @@ TASKS: Final[Mapping[str, Task]] = MappingProxyType(
 """The tasks that a scenario can name. `DOSING` comes with its data set instead."""
 
 
+def is_built_in(task: Task) -> bool:
+    """Whether a task is one of `TASKS`, with any settings, and not a user's class."""
+    return any(type(task) is type(built_in) for built_in in TASKS.values())
+
+
 def guess_task(targets: Targets | None) -> Task:
     """Return the most specific task that accepts these targets."""
     if targets is None:
@@ -51,4 +56,5 @@ __all__ = [
     "Targets",
     "Task",
     "guess_task",
+    "is_built_in",
 ]

@@ -13,9 +13,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 Array: TypeAlias = NDArray[np.float64]
-Loss: TypeAlias = Callable[[Array], tuple[float, Array]]
-"""A function that maps outputs [models, outputs, rows] to the summed loss of all models, and its
-gradient."""
+Curvature: TypeAlias = Callable[[Array], Array]
+"""A function that multiplies a direction of the outputs by the Hessian of a loss."""
+Loss: TypeAlias = Callable[[Array], tuple[float, Array, Curvature]]
+"""A function that maps outputs [models, outputs, rows] to the summed loss of all models, its
+gradient, and its curvature there."""
 
 _ITERATIONS_MAX: Final = 500
 """The iteration limit of L-BFGS, and of conjugate gradients within one Newton step."""
@@ -25,8 +27,6 @@ _NEWTON_STEPS_MAX: Final = 100
 _HALVINGS_MAX: Final = 30
 _RESIDUAL_SHARE: Final = 0.05
 """The share of the gradient that a Newton step may leave. Short solves also stay stable."""
-_DIFFERENCE_STEP: Final = 1e-4
-"""The largest change of an output in the finite difference that measures curvature."""
 _VALUE_NOISE: Final = 1e-9
 """A smaller relative rise of the objective may be rounding, so it must not decide anything."""
 
@@ -41,10 +41,8 @@ class Point:
     """The penalised loss."""
     gradient: Array
     """The gradient of `value` with respect to the coefficients."""
-    outputs: Array
-    """The models' outputs with these coefficients, [models, outputs, rows]."""
-    errors: Array
-    """The gradient of the loss with respect to the outputs."""
+    curvature: Curvature
+    """The curvature of the loss in the outputs."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -70,17 +68,10 @@ class Objective:
 
     def evaluate(self, coefficients: Array) -> Point:
         """Compute the value and the gradient."""
-        outputs = self.predict(coefficients)
-        value, errors = self.loss(outputs)
+        value, errors, curvature = self.loss(self.predict(coefficients))
         shrinkage = self.penalties * coefficients
         value += float(np.vdot(shrinkage, coefficients)) / 2
-        return Point(coefficients, value, self.backpropagate(errors) + shrinkage, outputs, errors)
-
-    def differentiate_errors(self, point: Point, direction: Array) -> Array:
-        """Return the derivative of the errors along a direction of the outputs."""
-        step = _DIFFERENCE_STEP / (float(np.abs(direction).max()) or 1)
-        _, errors = self.loss(point.outputs + step * direction)
-        return (errors - point.errors) / step
+        return Point(coefficients, value, self.backpropagate(errors) + shrinkage, curvature)
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,9 +118,11 @@ def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) ->
     starts = map(objective.evaluate, (start, np.zeros_like(start)))
     point = min(starts, key=lambda candidate: candidate.value)
     # The signs alternate, because a softmax and Cox's loss ignore a common shift.
-    probe = (-1.0) ** np.indices(point.outputs.shape[1:]).sum(axis=0)
+    probe = np.ones((start.shape[1], squares.shape[1]))
+    probe[1::2] *= -1
+    probe[:, 1::2] *= -1
     for _ in range(_NEWTON_STEPS_MAX):
-        row_curvatures = np.abs(objective.differentiate_errors(point, probe)).mean(axis=1)
+        row_curvatures = np.abs(point.curvature(probe)).mean(axis=1)
         units = (row_curvatures @ squares.T + objective.penalties)[:, None] ** -0.5
         expected_gain = np.square(point.gradient * units).sum()
         if not expected_gain > tolerance * point.value:  # NaN ends the fit too
@@ -144,12 +137,15 @@ def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) ->
 
 
 def _find_newton_step(objective: Objective, point: Point, units: Array) -> Array:
-    """Solve by conjugate gradients, in units that make all directions about equally curved."""
+    """Solve by conjugate gradients, in units that make all directions about equally curved.
+
+    They need about four products with the Hessian. Forming it costs more, even for 40 columns.
+    """
     from scipy.sparse.linalg import LinearOperator, cg
 
     def multiply(scaled: Array) -> Array:
         direction = scaled.reshape(point.gradient.shape) * units
-        errors = objective.differentiate_errors(point, objective.predict(direction))
+        errors = point.curvature(objective.predict(direction))
         product = objective.backpropagate(errors) + objective.penalties * direction
         return (product * units).ravel()
 

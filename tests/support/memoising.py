@@ -4,7 +4,6 @@ Each is remembered by all of its arguments, so no result changes. Other processe
 compute for themselves, and so do the tests of the core packages, which test these very functions.
 """
 
-import pickle
 from functools import lru_cache, partial, wraps
 
 import pytest
@@ -15,9 +14,6 @@ from tclearn.config.parsing import yaml_loader
 from tclearn.crypto import norm_proof
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys import signature
-from tclearn.fl.data import samples_digest
-from tclearn.fl.tasks import TASKS
-from tclearn.fl.training import baselines, linear_fit
 
 _SIGNATURES_MAX = 8192
 _TEXT_LENGTH_MAX = 10_000
@@ -29,7 +25,6 @@ _verify_proof = norm_proof.verify
 _draw = vl_convert.vegalite_to_svg
 _valid_proofs = set()
 _drawings = {}
-_fitted_models = {}
 
 
 @lru_cache(_SIGNATURES_MAX)
@@ -51,19 +46,6 @@ def _draw_once(specification, **options):
     if key not in _drawings:
         _drawings[key] = _draw(specification, **options)
     return _drawings[key]
-
-
-def _fit_once(task, output_count, samples, folds, class_weights=None, **options):
-    arguments = task, output_count, samples, folds, class_weights
-    fit = partial(linear_fit.fit_linear, *arguments, **options)
-    if type(task) not in map(type, TASKS.values()):  # a user's task may have a state
-        return fit()
-    weights = None if class_weights is None else tuple(class_weights.tolist())
-    rows = samples_digest(samples), folds.tobytes()
-    key = pickle.dumps(task), output_count, rows, weights, tuple(options.items())
-    if key not in _fitted_models:
-        _fitted_models[key] = fit()
-    return _fitted_models[key].clone()  # the caller shifts the intercepts in place
 
 
 @lru_cache(_TEXTS_MAX)
@@ -91,7 +73,6 @@ def memoise(patch: pytest.MonkeyPatch) -> None:
     """Replace the functions for as long as the patch lasts."""
     patch.setattr(signature, "_verifier", lambda *key: partial(_is_signed, *key))
     patch.setattr(norm_proof, "verify", _verify_proof_once)
-    patch.setattr(baselines, "fit_linear", _fit_once)
     patch.setattr(yaml_loader, "YAML", _YamlParsingOnce)
     patch.setattr(vl_convert, "vegalite_to_svg", _draw_once)
 
