@@ -89,10 +89,28 @@ def responses(params: Params) -> tuple[Response, Response, Response]:
 
 def proof_size_max(params: Params) -> int:
     """Return the size of the longest proof, in bytes."""
+    return _fixed_size(params) + sum(_LENGTH_SIZE + code.size_max for code in responses(params))
+
+
+def count_padding(params: Params, file: bytes) -> int:
+    """Return the bytes that fill the proof within a file up to `proof_size_max`; 0 if it has none.
+
+    Only the lengths of the responses are read, so the proof need not be valid.
+    """
+    start = file.find(params.edition.proof_magic + params_digest(params))
+    if start < 0:
+        return 0
+    end = start + _fixed_size(params)
+    for _ in responses(params):
+        end += _LENGTH_SIZE + int.from_bytes(file[end : end + _LENGTH_SIZE], "little")
+    return max(0, proof_size_max(params) - (min(end, len(file)) - start))
+
+
+def _fixed_size(params: Params) -> int:
+    """The bytes of a proof before its responses."""
     residues = (KAPPA, KAPPA_0, params.rows_1, params.rows_2)
     packed = sum(_packed_size(rows * N) for rows in residues) + _packed_size(REPETITIONS * (N - 1))
-    head = len(PROOF_MAGIC) + 4 * DIGEST_SIZE
-    return head + packed + sum(_LENGTH_SIZE + code.size_max for code in responses(params))
+    return len(PROOF_MAGIC) + 4 * DIGEST_SIZE + packed
 
 
 def commitment_size(params: Params) -> int:

@@ -72,7 +72,7 @@ def is_private(path):
 
 def list_data_digests(path):
     """The digests by which a ledger commits to patients and their files."""
-    steps = list(walk(path / "ledger/a"))
+    steps = list(walk(min((path / "ledger").iterdir())))
     genesis = steps[0].block.core.body
     digests = {genesis.scenario, genesis.run, genesis.data.global_set}
     digests |= {digest for each in genesis.data.hospitals for digest in (each.train, each.local)}
@@ -95,6 +95,17 @@ FEATURES = {
     },
     "root set": {"proof": {"guide": "root"}, "data": {"root_fraction": "20 %"}, "rounds": 1},
     "records": {"withdraw": [{"patients": "10 %", "hospital": "a", "from_round": 2}]},
+    "proofs in evidence and in answers on slow links": {
+        "hospitals": 5,
+        "data": {"partition": "iid"},
+        "proof": {"norm_bound": 2},
+        "network": {"bandwidth": "10 Mbit/s"},
+        "rounds": 3,
+        "faults": [
+            {"kind": "poison", "hospital": 3, "attack": "gaussian", "sigma": 50, "forges": True},
+            {"kind": "crash", "hospital": 5, "at": "0 s", "recover": "20 s"},
+        ],
+    },
     "masking": {"proof": {"norm_bound": 2}, "protection": {"aggregation": "masking"}, "rounds": 1},
 }
 
@@ -106,10 +117,9 @@ def test_two_runs_share_their_results_but_no_key_and_no_digest_of_data(folder, f
         genesis_of(other.path).nodes.values()
     )
     assert list_data_digests(one.path).isdisjoint(list_data_digests(other.path))
-    columns = ["type", "proposer", "global_score"]
+    columns = ["type", "proposer", "global_score", "decided_us"]
     assert one.rounds[columns].equals(other.rounds[columns])
-    shift_us = (one.rounds["decided_us"] - other.rounds["decided_us"]).abs().max()
-    assert shift_us <= (1000 if one.scenario.proof else 0)  # a proof's size varies by a few bytes
+    assert one.messages.equals(other.messages)
     assert one.predictions.equals(other.predictions)
     assert is_private(one.path)
     assert called("audit", one.path, "--level", "L5")[0] == 0
