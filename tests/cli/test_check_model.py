@@ -30,7 +30,7 @@ import torch
 
 def Model(features, classes):
     first = torch.nn.Linear(features, 4).requires_grad_(False)
-    return torch.nn.Sequential(first, torch.nn.Linear(4, classes))
+    return torch.nn.Sequential(first, torch.nn.BatchNorm1d(4), torch.nn.Linear(4, classes))
 """
 
 
@@ -107,10 +107,10 @@ def test_a_model_with_optimiser_state_is_compared_with_its_file(tmp_path):
     assert (check(model, replica), check(forged, replica)) == (3, 3)
 
 
-def test_frozen_layers_are_compared_with_the_genesis(tmp_path):
+def test_a_module_with_frozen_layers_and_batch_normalisation_is_compared(tmp_path):
     (tmp_path / "net.py").write_text(FROZEN_MODULE)
     run, model = export(tmp_path, "--allow-code", model=str(tmp_path / "net.py"))
-    assert "0.weight" in load(model.read_bytes())
-    forged = certify(run, model, tmp_path / "forged", negated=["0.weight"])
     replica = run.path / "ledger/hospital-1"
-    assert (check(model, replica), check(forged, replica)) == (0, 3)
+    assert check(model, replica) == 0
+    for name in ("0.weight", "1.running_mean", "1.running_var", "2.weight"):
+        assert check(certify(run, model, tmp_path / name, negated=[name]), replica) == 3

@@ -16,6 +16,7 @@ from tclearn.crypto.errors import TensorFileError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import read_tensors, tensor_digest
 from tclearn.fl.errors import WeightsError
+from tclearn.fl.models.batch_norm import as_state, is_log_variance
 from tclearn.fl.models.frozen import digest_frozen_tensors
 from tclearn.fl.models.model import ModelSpec, Weights, read_model_spec, to_bytes, without_extras
 from tclearn.fl.watermarking.weight_import import import_weights
@@ -34,6 +35,7 @@ from .statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement
 CARD_KIND: Final = "urn:tclearn:model-card:v1"
 CARD_SUFFIX: Final = ".card.json"
 """The suffix of the card, which is stored next to its model."""
+_VARIANCE_ROUNDING: Final = 1e-6
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,10 +221,24 @@ def _compare_with_block(
 def _is_completion(file: bytes, weights: bytes, frozen: Digest | None) -> bool:
     """Whether a file has these weights, and beyond them at most the committed frozen tensors."""
     tensors = {entry.name: entry for entry in read_tensors(file)}
-    if any(tensors.pop(entry.name, None) != entry for entry in read_tensors(weights)):
+    others = [entry.name for entry in read_tensors(weights) if tensors.pop(entry.name, 0) != entry]
+    if not all(map(is_log_variance, others)):
         return False
-    loaded = load_tensors(file) if tensors else {}
-    return not tensors or digest_frozen_tensors({name: loaded[name] for name in tensors}) == frozen
+    if not tensors:
+        return not others
+
+    # A module holds variances where the ledger has their logarithms; exp() rounds by processor.
+    loaded, recorded = load_tensors(file), load_tensors(weights)
+    rest = {name: loaded[name] for name in tensors}
+    variances = as_state({name: recorded[name] for name in others}, frozenset(others))
+    for name, variance in variances.items():
+        held = rest.get(name)
+        if held is None or (held.shape, held.dtype) != (variance.shape, variance.dtype):
+            return False
+        if not held.allclose(variance, rtol=_VARIANCE_ROUNDING, atol=0):
+            return False
+        rest[name] = held.new_ones(held.shape)  # the genesis commits to a new layer's variance
+    return not loaded.keys() & others and digest_frozen_tensors(rest) == frozen
 
 
 def _is_withdrawn(height: int, tensors: object, chain: ChainState) -> bool:
