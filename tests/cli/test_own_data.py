@@ -165,6 +165,8 @@ def test_compare_ranks_salted_and_unsalted_runs_only_on_equal_patients(folder):
     assert list_ranked(salted, plain) == everything
     assert not list_ranked(salted, run(folder, "reshuffled", seed=7))
     assert list_ranked(salted, run(folder, "unscaled", {"prepare": {"scale": False}})) == everything
+    other_sets = run(folder, "larger-l", {"prepare": {"scale": False}, "local_fraction": "40 %"})
+    assert list_ranked(salted, other_sets) == {name for name in everything if " L," not in name}
 
     table = folder / "table.csv"
     table.write_text(table.read_text() + "\n")  # another file with the same patients

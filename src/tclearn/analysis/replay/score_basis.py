@@ -31,7 +31,8 @@ class ScoreBasis:
 def find_score_bases(runs: Sequence[RunResult]) -> list[ScoreBasis]:
     """Identify patients by what the runs recorded, because a data file may have changed since."""
     # A digest covers the prepared features, which can differ between releases for equal patients.
-    digests_by_split: dict[Hashable, _SetDigests] = {}
+    global_sets: dict[Hashable, Digest] = {}
+    local_sets_by_split: dict[Hashable, frozenset[Digest]] = {}
     bases = []
     for run in runs:
         digests = _read_digests(run)
@@ -39,9 +40,12 @@ def find_score_bases(runs: Sequence[RunResult]) -> list[ScoreBasis]:
             bases.append(ScoreBasis())
             continue
         test_rows = _list_test_rows(run)
-        if run.scenario.data.files and test_rows is not None:
-            digests = digests_by_split.setdefault((_describe_split(run), test_rows), digests)
         global_set, local_sets = digests
+        if run.scenario.data.files and test_rows is not None:
+            split = _describe_split(run), test_rows
+            global_set = global_sets.setdefault(split, global_set)
+            local_split = split, run.scenario.data.local_fraction_ppm
+            local_sets = local_sets_by_split.setdefault(local_split, local_sets)
         voted_score = run.scenario.validation.score
         # The ledger has no digest of T. That of G stands for the table that its rows belong to.
         on_test = None if test_rows is None else (name_test_metric(run), global_set, test_rows)
@@ -75,9 +79,10 @@ def _list_test_rows(run: RunResult) -> str | None:
 
 
 def _describe_split(run: RunResult) -> Hashable:
-    """The files, by their digests, and the settings that divide their rows."""
+    """The files, by their digests, and the settings that choose the rows of G and T."""
     scenario = run.scenario
-    data = scenario.data.model_dump_json(exclude={"source", "prepare", "semantics"})
+    ignored = {"source", "prepare", "semantics", "local_fraction_ppm"}
+    data = scenario.data.model_dump_json(exclude=ignored)
     return data, scenario.seed, scenario.task, scenario.hospitals
 
 
