@@ -1,9 +1,18 @@
 """The defaults that protect patients follow the scenario, also after it was spelled out."""
 
+from pathlib import Path
+
 import pytest
 
 from tclearn.config.errors import ScenarioError
-from tclearn.loading.scenario import parse, resolved_yaml, scenario_digest
+from tclearn.loading.scenario import (
+    announce_notes,
+    check,
+    parse,
+    parse_document,
+    resolved_yaml,
+    scenario_digest,
+)
 
 PLAIN = "scenario: plain\n"
 PRIVATE = PLAIN + "privacy: {epsilon: 3}\n"
@@ -47,3 +56,10 @@ def test_a_recall_under_privacy_needs_a_written_fraction():
     with pytest.raises(ScenarioError, match=r"recall: .*data\.local_fraction.*'privacy'"):
         parse(PRIVATE + "recall: {}", "s.yaml")
     assert parse(PRIVATE + "recall: {}\ndata: {local_fraction: 25 %}", "s.yaml").recall
+
+
+@pytest.mark.parametrize(("tolerance", "note_count"), [("auto", 0), ("5 %", 1)])
+def test_only_a_fixed_local_tolerance_is_idle_under_privacy(tolerance, note_count):
+    text = f"{PRIVATE}validation: {{epsilon_local: {tolerance}}}"
+    document = parse_document(text, "s.yaml", Path())
+    assert len(announce_notes(document, check(document), lambda _: None)) == note_count
