@@ -336,6 +336,12 @@ def test_sites_with_other_patients_are_no_stop(values):
     assert_read_as_it_is()
 
 
+def test_a_confirmed_unit_does_not_make_a_value_of_a_code():
+    save(x=np.where(SOME, 9999, BMI * np.where(WEST, 18.02, 1)))
+    assert list_stops() == ["x"]
+    assert generate("data.confirmed=x").missing.where == {"x": ("9999",)}
+
+
 def test_a_hospital_for_children_is_no_stop():
     save(age=np.where(WEST, AGE / 10, AGE))
     assert_read_as_it_is()
