@@ -155,6 +155,14 @@ def test_a_code_for_a_missing_value_is_declared(values, codes):
     )
 
 
+def test_a_code_is_declared_in_the_32_bits_that_stata_stores_by_default():
+    frame = save(x=np.where(SOME, 99.9, BMI).astype(np.float32))
+    frame.to_stata("t.dta", write_index=False)
+    data = parse(tclearn.check("t.dta").scenario, "starter").data
+    assert data.missing.where == {"x": ("99.9",)}
+    assert np.isnan(read_data(data).measurements[:, 1]).tolist() == [*SOME]
+
+
 @pytest.mark.parametrize(
     "values",
     [

@@ -63,13 +63,19 @@ def find_codes(values: Measurements, counts: Labels) -> list[Code]:
 def _find_at_end(values: Measurements, counts: Labels) -> list[Code]:
     """Return the last values if they are codes; the values rise, or fall."""
     for size in range(1, min(_PER_END_MAX, len(values) - 2) + 1):
-        if not _CUSTOMARY.fullmatch(f"{values[-size]:.15g}"):
+        if not _CUSTOMARY.fullmatch(_spell(values[-size])):
             break
         is_clear = _judge(values[-size:], int(counts[-size:].sum()), values[:-size])
         if is_clear is not None:
             pairs = zip(values[-size:].tolist(), counts[-size:].tolist(), strict=True)
             return [Code(value, count, is_clear) for value, count in pairs]
     return []
+
+
+def _spell(value: float) -> str:
+    """Write a number as it was typed, also if 32 bits have made 99.900002 of 99.9."""
+    is_widened = value % 1 and float(np.float32(value)) == value
+    return str(np.float32(value)) if is_widened else f"{value:.15g}"
 
 
 def _judge(codes: Measurements, row_count: int, others: Measurements) -> bool | None:
@@ -95,7 +101,7 @@ def _judge(codes: Measurements, row_count: int, others: Measurements) -> bool | 
 
 def report_code(name: str, code: Code, *, is_outcome: bool) -> Finding:
     """Return the finding on a code of a column, which declares it if it is clear."""
-    value = f"{code.value:.15g}"
+    value = _spell(code.value)
     doubt = "far from all others: if that marks a missing value"
     advice = ", and add the column to data.missing.drop_rows" if is_outcome else ""
     return Finding(
