@@ -181,10 +181,14 @@ def test_a_number_that_may_be_a_value_stays_one(values):
     assert_read_as_it_is()
 
 
-def test_a_code_for_an_unknown_class_costs_its_rows():
-    save(outcome=np.where(SOME, 9, ILL))
+@pytest.mark.parametrize("classes", [("0", "1"), ("no", "yes")])
+def test_a_code_for_an_unknown_class_costs_its_rows(classes):
+    save(outcome=np.where(SOME, "9", np.array(classes)[ILL]))
     dataset = read_data(generate())
-    assert (dataset.class_names, len(dataset)) == (("0", "1"), (~SOME).sum())
+    assert (dataset.class_names, len(dataset)) == (classes, (~SOME).sum())
+
+
+def test_a_class_next_to_the_others_is_no_code():
     save(outcome=np.where(SOME, -1, ILL))
     assert_read_as_it_is()
 
