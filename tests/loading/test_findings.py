@@ -256,8 +256,12 @@ def test_spellings_of_a_class_become_one_class():
 
 @pytest.mark.parametrize(
     "values",
-    [np.array(["AA", "Aa", "aa"])[GRADE % 3], np.where(Z > 0, "K", "k")],
-    ids=["genotypes", "other outcomes"],
+    [
+        np.array(["AA", "Aa", "aa"])[GRADE % 3],
+        np.array(["AA", "Aa", "aa", "failed"])[GRADE - 1],
+        np.where(Z > 0, "K", "k"),
+    ],
+    ids=["genotypes", "beside a word", "other outcomes"],
 )
 def test_spellings_that_mean_different_things_stay_apart(values):
     save(x=values)

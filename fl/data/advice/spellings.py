@@ -5,7 +5,7 @@ whose patients have different outcomes.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 import numpy as np
@@ -39,9 +39,15 @@ def find_spellings(dataset: Dataset, index: int, outcomes: Outcomes) -> Iterator
     yield from (Finding(name, text) for text in _warn_of_equal_numbers(texts, "categories"))
 
 
-def are_genotypes(texts: Iterable[str]) -> bool:
-    """Whether all values of a column are pairs of alleles, whose case matters."""
-    return all(_GENOTYPE.fullmatch(fold_text(text)) for text in texts)
+def are_genotypes(texts: Sequence[str]) -> bool:
+    """Whether a column holds pairs of alleles, whose case matters.
+
+    Beside other values, such as `failed`, only a mixed pair such as `Aa` shows that.
+    """
+    pairs = [text for text in texts if _GENOTYPE.fullmatch(fold_text(text))]
+    return len(pairs) == len(texts) or any(
+        text not in (text.lower(), text.upper()) for text in pairs
+    )
 
 
 def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
