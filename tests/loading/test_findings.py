@@ -392,8 +392,9 @@ def test_a_column_that_would_replace_the_start_of_follow_up_is_a_stop():
     assert list_stops() == ["entry"]
 
 
-def test_the_age_at_entry_is_a_feature_if_the_time_counts_from_then():
-    save(outcome=None, age_at_entry=AGE, time=DAYS + 100, event=ILL)
+@pytest.mark.parametrize("name", ["age_at_entry", "onset", "delay"])
+def test_a_feature_that_is_merely_smaller_than_all_times_stays(name):
+    save(outcome=None, **{name: AGE}, time=DAYS + 100, event=ILL)
     assert_read_as_it_is()
 
 

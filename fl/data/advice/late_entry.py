@@ -15,10 +15,13 @@ from ..dataset import Dataset, Measurements
 from ..findings import STOP, Declaration, Finding
 from .leaks import correlate, sample_rows
 
-_START_WORDS: Final = frozenset(
-    {"entry", "enter", "entered", "entrytime", "start", "starttime", "begin", "onset"}
-    | {"enrolled", "enrolment", "enrollment", "inclusion", "truncation", "trunc", "delay"}
+_ENTRY_WORDS: Final = frozenset(
+    {"entry", "enter", "entrytime", "start", "starttime", "begin", "truncation", "trunc"}
 )
+_START_WORDS: Final = _ENTRY_WORDS | {
+    *("entered", "enrolled", "enrolment", "enrollment", "inclusion", "onset", "delay")
+}
+"""The further words also name ordinary features, such as the delay of a diagnosis."""
 _TIME_WORDS: Final = frozenset(
     {"time", "t", "day", "days", "weeks", "months", "years", "of", "at", "to", "study", "left"}
     | {"follow", "up", "followup", "fu"}
@@ -77,7 +80,7 @@ def _precedes(name: str, column: Measurements, times: Measurements) -> bool:
     exceeding_count = (column > times).sum()
     if not len(starts) or exceeding_count > _ERROR_SHARE_MAX * len(starts):
         return False
-    if _mentions_start(name) and split_words(name) <= _START_WORDS | _TIME_WORDS:
+    if _mentions_start(name) and split_words(name) <= _ENTRY_WORDS | _TIME_WORDS:
         rows_min = 0
     else:  # the age at entry is an ordinary feature if the time is in days
         rows_min = _NAMED_ROWS_MIN if _mentions_start(name) else _UNNAMED_ROWS_MIN
