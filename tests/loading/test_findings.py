@@ -381,6 +381,13 @@ def test_an_event_that_sites_code_differently_is_a_stop():
     assert list_stops("data.event=1") == ["status"]
 
 
+def test_a_site_whose_word_for_the_event_is_undeclared_is_a_stop():
+    words = np.array([["alive", "dead"], ["A", "D"]])[WEST * 1, ILL]
+    save(outcome=None, time=DAYS, status=words)
+    assert list_stops("data.event=dead") == ["status"]
+    assert read_data(generate("data.event=[dead, D]")).targets[:, 1].tolist() == [*ILL]
+
+
 @pytest.mark.parametrize("name", ["entry", "age", "v1"])
 def test_the_start_of_follow_up_is_no_feature(name):
     save(outcome=None, **{name: AGE}, time=(AGE + DAYS / 200).round(1), event=ILL)

@@ -42,7 +42,7 @@ def examine_events(
             "the column with their time under data.censoring_time",
         )
     elif places is not None:
-        yield from _compare_sites(counts.column, read_event_cells(tables, spec), places, site_names)
+        yield from _compare_sites(counts, read_event_cells(tables, spec), places, site_names)
 
 
 def _examine_name(counts: EventCounts) -> Iterator[Finding]:
@@ -76,7 +76,7 @@ def _examine_values(counts: EventCounts, spec: TableSpec) -> Iterator[Finding]:
 
 
 def _compare_sites(
-    name: str, cells: Names, places: Labels, site_names: Sequence[str]
+    events: EventCounts, cells: Names, places: Labels, site_names: Sequence[str]
 ) -> Iterator[Finding]:
     """Find the site that most clearly lacks a value which is common at the others."""
     counts = np.zeros((len(site_names), len(cells.texts) + 1))
@@ -91,11 +91,15 @@ def _compare_sites(
     fact = (
         f"{site_names[site]} never writes {texts[code]!r}, which is common at {site_names[other]}"
     )
-    here, there = (
-        {as_number(texts[at]) for at in np.flatnonzero(counts[k])} for k in (site, other)
-    )
+    written = [{texts[at] for at in np.flatnonzero(counts[k])} for k in (site, other)]
+    here, there = (set(map(as_number, values)) for values in written)
+    lacks_events = any(len(values) > 1 and values.isdisjoint(events.events) for values in written)
+    name = events.column
     if _are_shifted(here, there) or _are_shifted(there, here):
         yield Finding(name, f"{fact}, so data.event cannot fit both: recode one site", STOP)
+    elif lacks_events and written[0].isdisjoint(written[1]):
+        remedy = "list the events of both under data.event"
+        yield Finding(name, f"{fact}, and one of them has no event: {remedy}", STOP)
     else:
         yield Finding(name, f"{fact}: do they use different codes?")
 
