@@ -369,10 +369,11 @@ def test_an_unreadable_cell_that_is_declared_missing_keeps_its_column():
     np.testing.assert_array_equal(column, np.where(EVERY == 7, np.nan, BMI))
 
 
-def test_an_event_that_may_be_swapped_is_a_stop_until_it_is_declared():
-    save(outcome=None, time=DAYS, censor=ILL)
-    assert list_stops() == ["censor"]
-    assert read_data(generate("data.event=0")).targets[:, 1].tolist() == [*1 - ILL]
+@pytest.mark.parametrize(("name", "event"), [("censor", 0), ("censor", 1), ("died", 1)])
+def test_an_event_that_may_be_swapped_is_a_stop_until_it_is_declared(name, event):
+    save(outcome=None, time=DAYS, **{name: event + 1 - ILL})
+    assert list_stops() == [name]
+    assert read_data(generate(f"data.event={event}")).targets[:, 1].tolist() == [*ILL]
 
 
 def test_an_event_that_sites_code_differently_is_a_stop():

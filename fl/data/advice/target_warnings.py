@@ -58,6 +58,17 @@ def _examine_name(counts: EventCounts) -> Iterator[Finding]:
     yield Finding(counts.column, text, STOP)
 
 
+def examine_guessed_event(spec: TableSpec) -> Iterator[Finding]:
+    """Stop for a guess between 1 and 2, unless the column is a `status`, as in R's `Surv`.
+
+    In a column such as `died`, questionnaires write 1 for yes and 2 for no.
+    """
+    name = spec.targets[1]
+    if [*map(as_number, spec.event)] == [2] and "stat" not in name.lower():
+        doubt = "2 counts as the event, but 1 may mean yes and 2 no"
+        yield Finding(name, f"{doubt}: data.event declares which value is the event", STOP)
+
+
 def _examine_values(counts: EventCounts, spec: TableSpec) -> Iterator[Finding]:
     """Find values whose words say the opposite of the scenario, and codes for an unknown end."""
     name = counts.column
