@@ -326,6 +326,7 @@ def test_a_scenario_of_the_user_is_read_as_written_and_keeps_its_remarks():
         ("outcome", np.array([["benign", "malignant"], ["B", "M"]])[WEST * 1, ILL]),
         ("outcome", BMI * np.where(WEST, 100, 1)),
         ("x", np.where(EVERY == 7, "about 2.3", BMI.astype(str))),
+        ("cost", np.where(EVERY == 7, "about 2300", (EVERY * 7 % ROWS * 31).astype(str))),
         ("x", np.where(EVERY % 4, BMI.astype(str), "haemolysed")),
     ],
 )
@@ -361,6 +362,12 @@ def test_a_confirmed_unit_does_not_make_a_value_of_a_code():
 def test_a_hospital_for_children_is_no_stop():
     save(age=np.where(WEST, AGE / 10, AGE))
     assert_read_as_it_is()
+
+
+@pytest.mark.parametrize("ids", [EVERY, EVERY * 31 + 50_000], ids=["serial", "equally long"])
+def test_an_unreadable_id_is_no_stop(ids):
+    save(x=np.where(EVERY == 7, "12a", ids.astype(str)))
+    assert generate().columns.drop == ("x",)
 
 
 def test_an_unreadable_cell_that_is_declared_missing_keeps_its_column():
