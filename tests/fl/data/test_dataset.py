@@ -234,7 +234,7 @@ def test_a_missing_file_and_a_directory_are_data_errors(tmp_path: Path) -> None:
 def test_bytes_that_are_not_utf8_are_named_by_line(tmp_path: Path) -> None:
     path = tmp_path / "ward.csv"
     path.write_bytes("\n".join(table()).encode() + b"\n1,2,\xe9t\xe9\n")
-    with pytest.raises(DataError, match="line 26: byte 0xe9 is not UTF-8; it reads 'été'"):
+    with pytest.raises(DataError, match=r"line 26: byte 0xe9 is not UTF-8; .*data\.encoding"):
         from_csv(path, "class")
 
 
