@@ -319,6 +319,7 @@ def test_a_scenario_of_the_user_is_read_as_written_and_keeps_its_remarks():
         ("weight", 3 * BMI * np.where(WEST, 2.205, 1)),
         ("temp", np.where(WEST, 98.6 + NOISE, 37 + NOISE / 1.8)),
         ("age", AGE * np.where(WEST, 12, 1)),
+        ("HbA1c", np.where(WEST, 10.93 * (BMI / 4 - 2.15), BMI / 4)),
         ("sex", (NOISE > 0) + WEST * 1),
         ("sex", np.array([["F", "M"], ["female", "male"]])[WEST * 1, (NOISE > 0) * 1]),
         ("outcome", ILL + WEST),

@@ -33,6 +33,7 @@ _NAMED_CONVERSIONS: Final = {
     "height ht length waist circumference": (2.54, 30.48, 39.37),
     "temperature temp": (2.66,),  # of the body, in degrees Fahrenheit and Celsius
     "haemoglobin hemoglobin hb hgb": (1.611, 16.11),
+    "hb hba": (7.4,),  # HbA1c of 6.5 % is 48 mmol/mol
     "calcium": (4.008,),
     "urea bun": (2.8, 6.006),
     "urate uric": (16.81, 59.48),
