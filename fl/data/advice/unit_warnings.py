@@ -106,7 +106,7 @@ def _find_conversion(name: str, by_site: Mapping[str, Measurements]) -> Finding 
         return None
 
     odd_sites = format_names(min(high_sites, low_sites, key=len))
-    remedy = "convert it, or list it under data.columns.drop"
+    remedy = "convert it, or if it is a feature, list it under data.columns.drop"
     return Finding(
         name,
         f"is about {float(f'{ratio:.2g}'):.10g} times as large at {format_names(high_sites)} as at "
