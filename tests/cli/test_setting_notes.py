@@ -60,8 +60,8 @@ def test_a_study_tells_its_notes_first_and_stores_them():
 def test_identical_cells_are_not_called_too_close_to_tell(fidelity):
     facts = studied("setting-ignored", f"fidelity={fidelity}", "rounds=1", "signature=Ed25519")
     cause, effect = facts.notes
-    assert "training.steps" in cause
-    assert "training.epochs changed nothing" in effect
+    assert "one step" in cause
+    assert "training.momentum changed nothing" in effect
     assert "identical" in describe_finding(facts)
 
 

@@ -267,8 +267,8 @@ class Setter:
                 note = f"{self._place} uses the defaults {values}, unless you set them"
                 warn(note, DroppedSettingWarning, stacklevel=2)
             stale = find_stale_keys(before, after, path, self._grammar)
-        elif (*path, step) == ("training", "epochs") and self._place.is_override:
-            # `steps` would replace it, except in a custom loop. A stored study must keep its cells.
+        elif (*path[-1:], step) == ("training", "epochs"):
+            # `steps` would replace it, except in a custom loop.
             has_steps, has_loop = (after.get(key, NONE) != NONE for key in ("steps", "loop"))
             stale = ["steps"] if has_steps and not has_loop else []
         else:
