@@ -11,6 +11,8 @@ from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.validation.first_model import find_floor
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import parse as parse_study
 from tests.support.campaign import CAMPAIGN, list_batches
 from tests.support.drawn_images.drawing import draw_densities, draw_lesions
 from tests.support.drawn_images.judging import GAP_MAX, judge
@@ -43,6 +45,17 @@ def test_no_further_drawn_set_fails(tmp_path_factory, batch):
         assert gap <= (10 if seed in KNOWN_FAILURES else GAP_MAX), f"{seed}: {figures}"
 
 
+def test_pictures_in_an_array_are_learned_as_those_in_files(tmp_path):
+    rng = np.random.default_rng(0)
+    pixels, labels = rng.normal(0, 1, (200, 24, 24)), np.arange(200) % 2
+    for picture in pixels[1::2]:
+        picture[tuple(slice(at, at + 3) for at in rng.integers(0, 22, 2))] += 3
+    np.savez(tmp_path / "scans.npz", features=pixels, labels=labels)
+    text = inspect_data_file(str(tmp_path / "scans.npz"), ["hospitals=2"]).first_scenario
+    scenario = parse(text, "starter", overrides=["rounds=3", "training.baselines=none"])
+    assert learn(scenario, bootstrap(scenario)).on_test.coalition >= 900_000
+
+
 def test_the_classes_of_a_few_volumes_are_learned(tmp_path):
     rng = np.random.default_rng(0)
     for number in range(100):
@@ -62,10 +75,10 @@ def starter(tmp_path):
 
 def test_a_unet_starts_at_the_shares_of_the_labels_without_raising_the_first_vote(starter):
     coalition = bootstrap(parse(starter, "starter"))
-    plan, first = coalition.plan, coalition.first_model
-    shares = from_bytes(plan.model, first.file)["head.bias"].softmax(0)
+    first = coalition.first_model
+    shares = from_bytes(coalition.plan.model, first.file)["head.bias"].softmax(0)
     assert shares.tolist() == pytest.approx([15 / 16, 1 / 16], abs=1e-3)
-    assert find_floor(plan, first.file) < 0.8 * first.claim.global_score_ppm
+    assert find_floor(coalition.plan, first.file) < 0.8 * first.claim.global_score_ppm
 
 
 def test_epochs_that_the_user_sets_replace_the_generated_steps(tmp_path, starter):
@@ -76,6 +89,23 @@ def test_epochs_that_the_user_sets_replace_the_generated_steps(tmp_path, starter
         check = inspect_data_file(str(tmp_path), ["training.epochs=7"])
     keys = yaml.safe_load(check.first_scenario)["training"]
     assert (keys["epochs"], keys.get("steps")) == (7, None)
+
+
+@pytest.mark.filterwarnings("ignore::tclearn.config.errors.DroppedSettingWarning")
+@pytest.mark.parametrize(
+    ("keys", "settings", "expected"),
+    [
+        ("sweep: {training.epochs: [2, 7]}", [], [2, 7]),
+        ("scenario: {training.epochs: 7}", [], [7]),
+        ("", ["training.epochs=7"], [7]),
+    ],
+)
+def test_epochs_in_a_study_replace_the_generated_steps(tmp_path, starter, keys, settings, expected):
+    (tmp_path / "starter.yaml").write_text(starter)
+    text = f"study: x\nbase: starter.yaml\nquestion: {{kind: mean, of: final_loss}}\n{keys}"
+    families = plan(parse_study(text, "x.yaml", tmp_path, settings)).families
+    trainings = [family.task.scenario.training for family in families]
+    assert [(each.epochs, each.steps) for each in trainings] == [(n, None) for n in expected]
 
 
 @pytest.mark.parametrize(("count", "hospitals"), [(28, 1), (40, 2)])

@@ -79,13 +79,11 @@ def choose_normalisation(dataset: Dataset) -> Normalisation | None:
     site_gap, class_gap = _measure_gaps(sample, sample.moments)
     sites_agree = site_gap <= max(_HARMLESS_GAP, class_gap)
     if dataset.normalisation == "image":
-        return (
-            "channel"
-            if sites_agree and class_gap > _HARMLESS_GAP and not dataset.has_masks
-            else None
-        )
+        brightness_tells_class = class_gap > _HARMLESS_GAP and not dataset.has_masks
+        return "channel" if sites_agree and brightness_tells_class else None
     if sites_agree:
-        return None
+        # Arrays are scaled pixel by pixel by default, which would distort what a convolution sees.
+        return None if dataset.normalisation else "channel"
     gains = find_depth_gains(sample.extremes[:, 1])
     site_count = len(np.unique(sample.sites))
     has_one_depth_per_site = len({*zip(sample.sites, gains, strict=True)}) == site_count

@@ -21,7 +21,7 @@ _SMALL_VOLUME_VALUES_MAX: Final = 32**3
 
 def propose_scaling(dataset: Dataset, prepare: PrepareSection) -> dict[str, Any]:
     """Return the key `normalise`, unless the default suits the images or somebody has chosen."""
-    if prepare.normalise or not prepare.scale or dataset.channel_names or dataset.is_time_series:
+    if prepare.normalise or dataset.channel_names or dataset.is_time_series:
         return {}
     method = choose_normalisation(dataset)
     return {"normalise": method} if method else {}
