@@ -8,6 +8,7 @@ import pytest
 import torch
 
 import tclearn
+from tclearn.fl.models import pipeline
 from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.loading.data import fit_scenario_preprocessing
 from tclearn.loading.scenario import load
@@ -121,6 +122,14 @@ def test_a_visit_stored_before_the_model_is_read_by_it_or_gets_no_score(tmp_path
 
 def untrained(scenario):
     return PreprocessingModel(fit_scenario_preprocessing(load(scenario)), torch.nn.Identity())
+
+
+def test_predict_gives_the_scores_of_the_model_in_any_number_of_blocks(tmp_path, monkeypatch):
+    write_visits(tmp_path, 1)
+    model = untrained(tmp_path / "a.yaml")
+    expected = model(model.tensor(tmp_path / "visits.csv")).softmax(1)
+    monkeypatch.setattr(pipeline, "_BLOCK_SIZE", 100)
+    assert model.predict(tmp_path / "visits.csv").equal(expected)
 
 
 def test_truths_are_read_however_a_frame_holds_them():

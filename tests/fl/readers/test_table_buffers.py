@@ -10,7 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.readers.buffers import mask_array, text_array, to_numpy
+from tclearn.fl.readers.buffers import mask_array, text_array, text_bytes, to_numpy
+from tclearn.fl.readers.table import contains, normalise_column
+from tclearn.fl.readers.text import normalise_text, unescape_cell
 
 pytestmark = pytest.mark.slow
 
@@ -19,6 +21,17 @@ pytestmark = pytest.mark.slow
 def test_arrays_equal_those_of_arrow(texts: list[str], rows: list[bool]):
     assert text_array(texts).equals(arrow.array(texts, arrow.string()))
     assert mask_array(np.array(rows, np.bool_)).equals(arrow.array(rows, arrow.bool_()))
+
+
+@pytest.mark.parametrize("kind", [arrow.string(), arrow.large_string()])
+@given(st.lists(st.none() | st.text("1e' \t=é", max_size=3), max_size=6), st.integers(0, 3))
+def test_the_bytes_of_a_slice_tell_what_its_cells_do(kind, cells, start):
+    column = arrow.array(cells, kind)[start:]
+    texts = [cell or "" for cell in cells[start:]]
+    assert text_bytes(column).tobytes() == "".join(texts).encode()
+    assert contains(column, "e=") == any("e" in text or "=" in text for text in texts)
+    expected = [normalise_text(unescape_cell(text)) for text in texts]
+    assert normalise_column(column).to_pylist() == expected
 
 
 @pytest.mark.parametrize(
