@@ -57,7 +57,7 @@ def test_an_undecided_threshold_hides_no_failed_expectation(tmp_path, least, sta
     words = ("--set", "sweep.hospitals=[4]", "--set", expect)
     done = tclearn("study", "x.yaml", *words, "--workers", "1", cwd=tmp_path)
     assert done.returncode == status, done.stderr
-    assert f"\n{verdict}: " in done.stdout
+    assert verdict in done.stdout.splitlines()
 
 
 def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
@@ -65,7 +65,7 @@ def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
     done = tclearn("study", "x.yaml", "--set", "sweep.hospitals=[4]", "--workers=1", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     printed = " ".join(done.stdout.split())
-    assert "silent halt 2?" in printed
+    assert "silent halt 1? 2" in printed
     assert "not shown to hold with 1 faulty: a success rate of 99 % needs 299 distinct" in printed
     assert tclearn("report", "studies/small", "--out", "x.html", cwd=tmp_path).returncode == 0
     assert "More runs may still find a failure" in (tmp_path / "x.html").read_text("utf-8")
@@ -80,7 +80,6 @@ def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
     assert row.split() in table
     assert ["5", "silent", "halt", "1", "2", "1", "|", "2", "agrees"] in table
     assert "as expected" in done.stdout.splitlines()
-    assert ["results", "studies/small/results.json"] in table
     assert ["report", "tclearn", "report", "studies/small"] in table
     assert "/4] hospitals=4, adversary=silent: first halt with 2 faulty, none with 1" in (
         done.stderr
@@ -319,7 +318,7 @@ def test_what_does_not_come_out_as_expected_is_status_1(tmp_path: Path) -> None:
     (tmp_path / "x.yaml").write_text(SMALL + "  - thresholds: {located: 3}\n")
     done = tclearn("study", "x.yaml", "--set", "sweep.hospitals=[4]", cwd=tmp_path)
     assert done.returncode == 1
-    assert "not as expected: 1 of 2 expectations met" in done.stdout.splitlines()
+    assert "not as expected" in done.stdout.splitlines()
     assert "fails in 2 of 2: 4 hospitals, adversary 'two-faced': holds with 1, broken with 2" in (
         done.stdout
     )

@@ -1,10 +1,7 @@
 """A study claims no more than its runs show."""
 
 from tclearn.studies.results import StudyResults
-from tests.support.program import tclearn
 from tests.support.studies import SMALL, Here, planned, run
-from tests.support.study_files import resolved_yaml
-from tests.support.systems import split_command
 
 PORTFOLIO = """
 study: portfolio
@@ -15,7 +12,7 @@ batch: 3
 """
 
 
-def test_agreement_gets_no_rate_but_its_attacks_and_a_command_that_searches_on(tmp_path):
+def test_agreement_gets_no_rate_but_its_attacks_and_a_caveat(tmp_path):
     study = planned(PORTFOLIO)
     results = StudyResults(tmp_path, run(study, Here(), tmp_path))
     (threshold,) = results.facts.thresholds
@@ -26,14 +23,7 @@ def test_agreement_gets_no_rate_but_its_attacks_and_a_command_that_searches_on(t
     assert 4 <= probe["potent"] <= probe["replications"] - 4
     printed = repr(results)
     assert "%" not in printed
-    assert "these attacks do not show that safety holds" in printed
-    (tmp_path / "study.yaml").write_text(resolved_yaml(study.file))
-    first, second, *_ = printed.partition("to go on")[2].splitlines()
-    show = first.removesuffix("> cell.yaml")
-    explore = second.removeprefix("and then")
-    (tmp_path / "cell.yaml").write_text(tclearn(*split_command(show)[1:]).stdout)
-    done = tclearn(*split_command(explore)[1:], "--limit", "2", cwd=tmp_path)
-    assert "2 guided runs: 4 hospitals, 1 Byzantine" in done.stdout
+    assert "not checked: other attacks" in printed
 
 
 def test_a_repeated_run_does_not_narrow_the_interval_of_termination(tmp_path):

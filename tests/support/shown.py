@@ -17,10 +17,8 @@ from docs.generators.results import KEPT
 from tclearn.formatting.terminal import plain
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.presentation.description import describe, describe_thresholds
-from tclearn.studies.presentation.headline import describe_finding, list_key_results
 from tclearn.studies.presentation.page_words import list_facts, word_verdict
-from tclearn.studies.presentation.short_output import short_parts
-from tclearn.studies.presentation.tables import result_parts
+from tclearn.studies.presentation.tables import SHORT_ROW_COUNT_MAX, result_parts
 from tclearn.studies.results_schema import parse_study_facts
 from tests.support.places import ROOT
 from tests.support.studies import Here, planned, run
@@ -54,20 +52,16 @@ def summarise_case(name):
 
 
 def show(name):
-    """The short output and the words of the page; for a case, also the verbose output."""
+    """The output in a terminal, and the words of the page."""
     results = summarise_case(name) if name in CASES else read_published(name)
     figure = describe_thresholds(results) if results.thresholds else describe(results)
     page = [
-        describe_finding(results, omits_numbers=True, stated=figure.footnote),
-        *map(" | ".join, list_key_results(results)),
         figure.name,
         *figure.reading,
         *(" | ".join(map(str, fact)) for fact in (word_verdict(results), *list_facts(results))),
     ]
-    sections = {"short": plain(short_parts(results, Path("out"))), "page": "\n".join(page)}
-    if name in CASES:
-        verbose = plain(result_parts(results, Path("out")))
-        sections["verbose"] = verbose.replace(str(Path("out", "results")), "out/results")
+    printed = plain(result_parts(results, Path("out"), SHORT_ROW_COUNT_MAX))
+    sections = {"terminal": printed, "page": "\n".join(page)}
     return "\n".join(f"== {title}\n{text.strip()}\n" for title, text in sections.items())
 
 

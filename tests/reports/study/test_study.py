@@ -14,7 +14,7 @@ from tclearn.reports.study.attackers import attacker_parts
 from tclearn.reports.study.charts import estimate_parts, heat_map_parts, other_parts
 from tclearn.reports.study.report import study_page
 from tclearn.reports.study.thresholds import threshold_parts
-from tclearn.studies.presentation.headline import describe_finding, list_key_results
+from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.page_words import state_thresholds
 from tclearn.studies.presentation.tables import cell_table
 from tclearn.studies.results_schema import StudyFacts
@@ -40,8 +40,7 @@ def test_thresholds_are_drawn_against_the_number_of_hospitals_with_theory_beside
 
 def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
     page = study_page(load_study(make_study(tmp_path, threshold_results())))
-    assert [number.value for number in page.numbers] == ["3 of 7"]
-    assert page.story == "Theory predicts the same."
+    assert page.story.endswith("3 of 7 hospitals; theory predicts the same.")
     assert page.opens_with_verdict
     assert page.picture == one(threshold_parts(threshold_results()))
     assert collect_charts(page).count(page.picture) == 1
@@ -117,13 +116,6 @@ def test_names_of_figures_differ_whatever_the_labels_are() -> None:
     keys = [chart.key for _, chart in one(heat_map_parts(typed(hostile))).charts]
     assert len(set(keys)) == len(keys)
     assert all("/" not in key and "<" not in key for key in keys)
-
-
-def test_the_key_results_of_estimates_are_their_extremes() -> None:
-    lowest, highest = list_key_results(typed(quantile_results()))
-    assert (lowest[1], highest[1]) == ("400 ms", "1,000 ms")
-    assert "360 to 440" in lowest[2]
-    assert describe_finding(typed(quantile_results()), omits_numbers=True) == ""
 
 
 def test_the_means_of_several_measures_have_a_heading() -> None:

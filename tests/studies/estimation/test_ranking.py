@@ -7,7 +7,7 @@ import pytest
 
 from tclearn.studies.definition.plan import plan as plan_study
 from tclearn.studies.estimation.summary import summarise_rows
-from tclearn.studies.presentation.headline import describe_finding, list_key_results
+from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.results_schema import StudyFacts
 from tests.support.places import ROOT
 from tests.support.studies import Here, planned, read_case, run
@@ -45,12 +45,6 @@ def summarise_scores(scores, plan=PLAN, **details):
 def test_the_worst_attack_decides_and_not_the_average():
     finding = describe_finding(summarise([95, 95, 70, 85, 80, 85]))
     assert finding.startswith("Of 2 methods, 'b' did best under its worst attack.")
-
-
-def test_the_worst_attack_is_named():
-    (best, score, note), _ = list_key_results(summarise([95, 95, 70, 85, 80, 85]))
-    assert (best, round(float(score.removesuffix(" %")))) == ("'b'", 80)
-    assert "at worst with attack 'y'" in note
 
 
 def test_paired_seeds_tell_methods_apart_whose_intervals_overlap():

@@ -8,7 +8,7 @@ import pytest
 
 from tclearn.studies.estimation.brackets import ProbeCounts, threshold_result
 from tclearn.studies.estimation.summary import summarise_rows
-from tclearn.studies.presentation.headline import state_answer
+from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.results_schema import StudyFacts
 from tests.support.studies import SMALL, planned
 
@@ -45,7 +45,7 @@ def test_the_number_is_close_above_that_with_which_a_t_test_decides(question, co
     facts = summarise(draw_scores(effect, count), **question)
     (comparison,) = facts.undecided
     assert 0.9 * exact <= comparison["replications"] <= 1.6 * exact
-    assert f"about {comparison['replications']} replications" in state_answer(facts)
+    assert f"about {comparison['replications']} replications" in describe_finding(facts)
     assert StudyFacts.model_validate(facts.to_json()) == facts
 
 

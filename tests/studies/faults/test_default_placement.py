@@ -8,7 +8,6 @@ from tclearn.formatting.terminal import plain
 from tclearn.loading.data import split_cohort
 from tclearn.studies.execution.cell import build_scenario
 from tclearn.studies.presentation.headline import describe_finding
-from tclearn.studies.presentation.short_output import short_parts
 from tclearn.studies.presentation.tables import result_parts
 from tclearn.studies.results_schema import parse_study_facts
 from tests.support.studies import Here, planned, read_case, run
@@ -75,7 +74,7 @@ question: {kind: threshold, of: test_score, margin: 3 %}
 def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):
     settings = f"question.kind={kind}", f"expect=[{claim}]"
     results = measure(tmp_path, read_case("groups-called-hospitals"), *settings)
-    for parts in (short_parts, result_parts):
+    for parts in (result_parts, result_parts):
         text = " ".join(plain(parts(results, tmp_path)).split())
         assert words in text
         assert "faulty hospital" not in text

@@ -10,7 +10,7 @@ import pytest
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.presentation.description import describe
-from tclearn.studies.presentation.headline import describe_finding, list_key_results
+from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.page_words import word_verdict
 from tests.support.program import tclearn
 from tests.support.studies import planned
@@ -52,8 +52,7 @@ def test_a_finite_quantile_is_not_called_the_highest_beside_an_infinite_one():
     assert "among finite estimates, it is highest with 1 faulty" in describe_finding(results)
 
     sizes = "sweep.hospitals=[4, 7, 10]", "faulty={count: 2, fault: silence}"
-    *_, (_, _, note) = list_key_results(summarise(6, *sizes))
-    assert note.startswith("highest finite, ")
+    assert "among finite estimates" in describe_finding(summarise(6, *sizes))
 
 
 def test_the_page_does_not_count_an_open_expectation_as_refuted():

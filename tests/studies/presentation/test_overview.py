@@ -37,17 +37,17 @@ def facts(axes, change=lambda cell: None, **question):
 
 
 def printed(results):
-    return plain(result_parts(results, Path("s"))).splitlines()
+    """The lines below the finding."""
+    return plain(result_parts(results, Path("s"))).partition("\n\n")[2].splitlines()
 
 
 AXES = {"attack": ["sign flip", "none"], "rule": ["mean", "median"]}
 
 
 def test_methods_are_rows_and_attacks_are_columns_after_the_run_without_attack():
-    assert printed(facts(AXES))[:7] == [
+    assert printed(facts(AXES))[:6] == [
         "Score of the final model on the test set T, in %",
         "Higher is better. Means of 5 seeds, with 95 % confidence intervals.",
-        "",
         "rule     no attack   sign flip",
         "mean    82.0 ± 1.5  80.0 ± 1.5",
         "median  83.0 ± 1.5  81.0 ± 1.5",
@@ -76,7 +76,7 @@ def test_one_seed_gives_no_interval():
 
     lines = printed(facts(AXES, run_once))
     assert lines[1] == "Higher is better. Means of 1 seed, without intervals."
-    assert lines[4].split() == ["mean", "82.0", "80.0"]
+    assert lines[3].split() == ["mean", "82.0", "80.0"]
 
 
 def test_paired_differences_and_baselines_follow_in_tables_of_their_own():
@@ -92,7 +92,7 @@ def test_paired_differences_and_baselines_follow_in_tables_of_their_own():
     lines = printed(facts(AXES, add, against={"attack": "none"}))
     assert "(against attack 'none'), in points" in " ".join(lines)
     assert "median  -2.0 ± 0.5  -2.0 ± 0.5" in lines
-    start = lines.index("Score of the baselines on the test set T, in %") + 3
+    start = lines.index("Score of the baselines on the test set T, in %") + 2
     assert lines[start : start + 4] == [
         "rule        pooled",
         "mean    90.0 ± 0.1",

@@ -9,7 +9,7 @@ import pytest
 from tclearn.formatting.terminal import plain
 from tclearn.studies import running
 from tclearn.studies.errors import StudyError
-from tclearn.studies.presentation.short_output import short_parts
+from tclearn.studies.presentation.tables import result_parts
 from tclearn.studies.results import load_study
 from tclearn.studies.running import StudyInterruptedError, run_study
 from tclearn.studies.scheduling.scheduler import Progress
@@ -85,8 +85,8 @@ def test_few_runs_refute_no_expectation(engine, tmp_path):
     study = planned(SMALL, "expect=[{thresholds: {located: 0}}]")
     results = run_study(study, tmp_path, quick=True)
     assert (results.as_expected, results.refuted) == (False, False)
-    lines = plain(short_parts(results.facts, tmp_path)).splitlines()
-    assert "undecided: too few runs to judge 1 expectation" in lines
+    lines = plain(result_parts(results.facts, tmp_path)).splitlines()
+    assert "undecided" in lines
 
 
 def test_an_early_pass_may_refute_theory_but_never_agrees_with_it(engine, tmp_path):

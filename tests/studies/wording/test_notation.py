@@ -90,9 +90,9 @@ def test_a_page_without_expectations_does_not_mention_them(results):
     assert "expectations" not in render(study_page(results)).lower()
 
 
-def test_the_finding_follows_the_table_and_ranks_no_attacks(results):
-    assert repr(results).startswith("Accuracy of the final model on the test set T")
-    assert "\n\nThe mean accuracy of the final model on the test set T " in repr(results)
+def test_the_finding_opens_the_output_and_ranks_no_attacks(results):
+    assert repr(results).startswith("The mean accuracy of the final model on the test set T ")
+    assert "\n\nAccuracy of the final model on the test set T" in repr(results)
 
 
 def test_the_csv_has_scores_as_fractions_too(first_row):

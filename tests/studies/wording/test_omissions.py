@@ -11,8 +11,7 @@ from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.overview import mean_table
-from tclearn.studies.presentation.short_output import short_parts
-from tclearn.studies.presentation.tables import cell_table
+from tclearn.studies.presentation.tables import cell_table, result_parts
 from tests.support.studies import planned, read_case
 
 STUDY = read_case("failed-runs-dropped")
@@ -80,5 +79,5 @@ def test_a_quantile_counts_failed_runs_and_may_meet_a_bound():
 def test_an_expectation_that_is_met_despite_failures_is_printed():
     claim = f"expect=[{{{ALL_SEVEN}, of: messages, at_most: 100000}}]"
     results = summarise("question={kind: rate, of: agreement}", claim)
-    text = " ".join(plain(short_parts(results, Path())).split())
+    text = " ".join(plain(result_parts(results, Path())).split())
     assert f"despite {count_halted('0002')} runs" in text

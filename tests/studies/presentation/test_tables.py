@@ -1,4 +1,4 @@
-"""A study fits one screen, and what it leaves out cannot flatter."""
+"""A study opens with its answer, and what its tables leave out cannot flatter."""
 
 import re
 import shlex
@@ -14,10 +14,8 @@ from tclearn.studies.estimation.threshold_claims import judge_theory
 from tclearn.studies.measures import MEASURES
 from tclearn.studies.presentation.description import switch_measure
 from tclearn.studies.presentation.fewest import fewest_table
-from tclearn.studies.presentation.headline import describe_finding, list_key_results
-from tclearn.studies.presentation.pivot import Entry, pivot
-from tclearn.studies.presentation.short_output import short_parts
-from tclearn.studies.presentation.tables import result_parts
+from tclearn.studies.presentation.headline import describe_finding
+from tclearn.studies.presentation.tables import SHORT_ROW_COUNT_MAX, result_parts
 from tclearn.studies.results_schema import parse_study_facts
 from tests.support.program import tclearn
 from tests.support.shown import read_published, summarise_case
@@ -38,8 +36,8 @@ question: {kind: mean, of: test_score}
 """
 
 
-def words(results, parts=short_parts):
-    return " ".join(plain(parts(results, Path("out"))).split())
+def words(results):
+    return " ".join(plain(result_parts(results, Path("out"), SHORT_ROW_COUNT_MAX)).split())
 
 
 def summarise_scores(*overrides):
@@ -61,8 +59,10 @@ def change_first_threshold(**changes):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(path.stem for path in KEPT.glob("*.json")))
-def test_a_study_of_the_library_fits_a_screen(name):
-    assert len(plain(short_parts(read_published(name), Path("out"))).splitlines()) <= 28
+def test_a_study_of_the_library_opens_with_its_finding(name):
+    results = read_published(name)
+    assert describe_finding(results)
+    assert words(results).startswith(" ".join(describe_finding(results).split()))
 
 
 @pytest.mark.parametrize("of", [of for of, each in MEASURES.items() if each.kind == "number"])
@@ -72,30 +72,18 @@ def test_the_name_of_a_metric_fits_between_the_mean_and_is(of):
     assert not re.search(r"^(?:mean|average) |'s ", subject)
 
 
-def test_protocols_with_equal_thresholds_share_their_rows():
-    assert words(read_published("two-thirds")).count("fork 2 3 4 3 4 5 4 5 6 5 6 11 22") == 1
-
-
-def test_one_threshold_that_differs_from_theory_is_marked_and_named():
+def test_one_threshold_that_differs_from_theory_is_marked():
     text = words(change_first_threshold(interval=[0, 1], agrees=False))
-    assert "1!" in text
-    assert "differs protocol 'majority', 4 hospitals" in text
-    assert "the same for all values" not in text
+    assert text.count("differs") == 1
+    assert "theory predicts the same" not in text
 
 
-def test_an_axis_whose_values_were_never_compared_is_kept():
-    table = pivot([Entry({"a": 1, "b": 1}, "5", 5), Entry({"a": 2, "b": 2}, "5", 5)], "result")
-    assert table.columns == ["a", "b", "result"]
-
-
-def test_the_table_of_a_large_grid_keeps_its_worst_cell():
-    assert "1.0 % to" in words(read_published("network-loss"))
-
-
-def test_a_long_axis_is_shown_to_its_end():
-    text = words(summarise_scores(f"sweep.rounds={list(range(1, 21))}"))
-    assert "12 of 20 rows" in text
-    assert "20 20.0 %" in text
+def test_a_long_table_counts_the_rows_that_it_leaves_out():
+    results = summarise_scores(f"sweep.rounds={list(range(1, 26))}")
+    text = words(results)
+    assert "20 20.0 and 5 more rows" in text
+    assert "25 rounds" in describe_finding(results)
+    assert "more row" not in plain(result_parts(results, Path("out")))
 
 
 def test_a_finding_names_all_equal_cells(tmp_path):
@@ -157,7 +145,6 @@ def test_a_tolerated_failure_is_not_denied(held, outcome):
     unbroken = first.model_copy(update={"interval": (1, None), "probes": probes})
     results = results.model_copy(update={"thresholds": [unbroken]})
     assert describe_finding(results).startswith(outcome)
-    assert next(list_key_results(results))[0] == f"{outcome} with"
 
 
 @pytest.mark.parametrize("held", [99, 100])
@@ -173,16 +160,14 @@ def test_an_undecided_threshold_is_not_the_best():
     assert "a fork takes 34 % to 67 % of the hospitals (undecided in 1 case)" in finding
 
 
-@pytest.mark.parametrize("parts", [short_parts, result_parts])
-def test_a_study_that_skips_all_expectations_says_that_nothing_was_checked(parts):
+def test_a_study_that_skips_all_expectations_says_that_nothing_was_checked():
     results = summarise_scores("sweep.rounds=[1]", "expect=[{where: {rounds: 2}, at_least: 1 %}]")
-    assert "nothing was checked" in words(results, parts)
+    assert "nothing was checked" in words(results)
 
 
-@pytest.mark.parametrize("parts", [short_parts, result_parts])
-def test_a_guide_renames_the_baselines(parts):
-    assert "G alone" in words(summarise_scores(), parts)
-    guided = words(summarise_scores("scenario.proof.guide=root"), parts)
+def test_a_guide_renames_the_baselines():
+    assert "G alone" in words(summarise_scores())
+    guided = words(summarise_scores("scenario.proof.guide=root"))
     assert "public rows alone" in guided
     assert "G alone" not in guided
 
@@ -200,7 +185,6 @@ def test_the_last_line_is_a_command_that_prints_the_details(tmp_path, monkeypatc
     short = tclearn("study", "small.yaml", "--quick", "--workers", "1").stdout
     assert "fork in" in short
     _, _, *again = shlex.split(short.splitlines()[-1])
-    assert "search unfinished" not in short
     assert "search unfinished" in tclearn(*again).stdout
 
 
@@ -214,13 +198,6 @@ def test_a_note_on_a_setting_is_printed_once(tmp_path):
     assert " ".join((done.stderr + done.stdout).split()).count(note) == 1
 
 
-def test_a_single_threshold_is_a_sentence_without_a_table():
-    assert words(summarise_case("adversaries")).startswith(
-        "A fork takes 2 of 4 hospitals; theory predicts the same. fork in 1 run;"
-    )
-
-
-def test_the_table_comes_first_and_each_failure_has_its_own_name():
+def test_each_failure_has_its_own_name():
     text = words(summarise_case("four-failures"))
-    assert text.startswith("Faulty hospitals needed for each failure, out of 4 fork halt accept")
     assert "a wrong acceptance takes 3 of 4 hospitals and a wrong rejection takes 2 of 4" in text
