@@ -34,8 +34,32 @@ def trial_of(**keys):
     return build_trial(parse(write_scenario(**keys), "a.yaml"))
 
 
+def say(run):
+    return " ".join(f"{advice.why} {advice.options}" for advice in advise(run))
+
+
 def waits_of(run):
     return {name: wait for waits in find_last_waits(run).values() for name, wait in waits.items()}
+
+
+def chain_behind_d(protocol):
+    return core_with(protocol, d=any_of(2, "ad"), e=any_of(2, "de"))
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "majority"])
+@pytest.mark.parametrize(
+    ("trust", "outage"),
+    [
+        (chain_behind_d, {"kind": "silence", "hospital": "d"}),
+        (each_needs_itself, {"kind": "firewall", "senders": [*"abc"], "receivers": "d"}),
+    ],
+)
+def test_scp_is_advised_after_an_outage_in_rounds_and_helps(protocol, trust, outage, tmp_path):
+    keys = {"rounds": 3, "faults": [outage | {"from_round": 2, "until_round": 2}]}
+    run = store_run(tmp_path / "lagging", **trust(protocol), **keys)
+    assert [advice.settings for advice in advise(run)[:-1]] == [TO_SCP]
+    cured = store_run(tmp_path / "cured", **trust("scp"), **keys)
+    assert cured.facts.verdicts["termination"].verdict == "held"
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "majority"])
@@ -54,7 +78,8 @@ def test_a_stranded_hospital_blames_neither_the_protocol_nor_a_lost_quorum(tmp_p
     keys = core_with("pbft", e=any_of(1, "d"), f=any_of(3, "abcd"))
     run = store_run(tmp_path, **keys, faults=[crash("d"), cut])
     assert dict(waits_of(run)["e"].missing).keys() == {"d"}
-    assert [advice.settings for advice in advise(run)[:-1]] == [("faults.1.heal=10 s",)]
+    assert "'heal'" in say(run)
+    assert "scp" not in say(run)
 
 
 def test_the_leaves_of_a_dead_hub_hear_only_themselves(tmp_path):
@@ -70,7 +95,7 @@ def test_a_dead_link_is_named(tmp_path):
     run = store_run(tmp_path, network={"graph": "path", "links": [["b", "c", DEAD]]})
     missing = waits_of(run)["a"].missing
     assert [name for name, cause in missing if cause.endswith("dead link b - c")] == ["c", "d"]
-    assert "dead link b - c" in advise(run)[0].why
+    assert "time_limit" not in say(run)
     assert run.facts.outages == ("the link b - c was dead",)
 
 
@@ -107,16 +132,14 @@ def test_the_shortest_trace_of_a_halt_keeps_the_tolerance_of_the_coalition():
     assert len(minimise(trial, Property.TERMINATION).trial.hospitals) == 4
 
 
-def test_the_advised_time_limit_reaches_a_late_recovery(tmp_path):
-    faults = [crash([*"cd"], recover="1 min")]
-    (setting,) = advise(store_run(tmp_path / "a", faults=faults, time_limit="2 s"))[0].settings
-    longer = store_run(tmp_path / "b", faults=faults, time_limit=setting.partition("=")[2])
-    assert longer.facts.verdicts["termination"].verdict == "held"
+def test_a_recovery_after_the_time_limit_names_both_keys(tmp_path):
+    run = store_run(tmp_path, faults=[crash([*"cd"], recover="1 min")], time_limit="2 s")
+    assert "'recover', within time_limit" in say(run)
 
 
 def test_no_longer_timeout_is_advised_behind_a_dead_link(tmp_path):
     run = store_run(tmp_path, network={"graph": "star", "links": [["a", "b", DEAD]]})
-    said = " ".join((*run.facts.warnings, *(advice.options for advice in advise(run))))
+    said = " ".join((*run.facts.warnings, say(run)))
     assert "dead link a - b" in said
     assert "timeout" not in said
 

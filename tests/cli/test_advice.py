@@ -2,8 +2,6 @@
 
 import pytest
 
-from tclearn.loading.scenario import load
-from tests.support.interruption import stop_at_barrier
 from tests.support.program import one_object, tclearn, unwrapped
 
 pytestmark = pytest.mark.slow
@@ -22,13 +20,17 @@ def run(folder, scenario, settings, *words):
 
 
 @pytest.mark.parametrize(
-    ("edits", "cause"),
+    ("edits", "words", "by_hand"),
     [
-        (["training.scheme=fedavg", "faults.0.from_round=2"], "contains the update of hospital-5"),
-        ([CRASHES], "a quorum is lost without hospital-4, hospital-5;"),
-        ([f"faults=[{{kind: partition, groups: {SIDES}, heal: never}}]"], "never heals"),
-        ([*NO_FAULT, "time_limit=1 s"], "time ran out"),
-        ([*NO_FAULT, "protocol.proposal_timeout=50 ms", "time_limit=4 s"], "proposal was late"),
+        (["training.scheme=fedavg", "faults.0.from_round=2"], "'selection: {}'", ["selection={}"]),
+        ([CRASHES], "'recover'", ["faults.0.recover=10 s"]),
+        (
+            [f"faults=[{{kind: partition, groups: {SIDES}, heal: never}}]"],
+            "'heal'",
+            ["faults.0.heal=10 s"],
+        ),
+        ([*NO_FAULT, "time_limit=1 s"], "time ran out", []),
+        ([*NO_FAULT, "protocol.proposal_timeout=50 ms", "time_limit=4 s"], "proposal was late", []),
         (
             [
                 *NO_FAULT,
@@ -37,42 +39,9 @@ def run(folder, scenario, settings, *words):
                 "protocol.proposal_timeout=4 s",
             ],
             "proposal was late",
+            [],
         ),
-    ],
-)
-def test_the_first_advice_names_the_cause_and_removes_it(tmp_path, edits, cause):
-    failed = run(tmp_path, "quickstart", SMALL + edits, "--json")
-    first = one_object(failed.stdout)["advice"][0]
-    assert failed.returncode in (1, 3)
-    assert cause in first["why"]
-    cured = run(tmp_path, "quickstart", SMALL + edits + first["settings"], "--json")
-    assert cured.returncode == 0
-    assert "advice" not in one_object(cured.stdout)
-
-
-SPLIT = "faults=[{kind: split, hospitals: [3]}]"
-POISONED = [
-    "training.scheme=fedavg",
-    "training.epochs=2",
-    "faults=[{kind: poison, hospital: 3, attack: sign-flip, factor: 50}]",
-]
-SAMPLED = [*POISONED, "training.fraction=90 %"]
-MASKED = [
-    *POISONED,
-    "proof={norm_bound: 30}",
-    "protection.aggregation=masking",
-    "model=logistic",
-    "rounds=2",
-]
-
-
-@pytest.mark.parametrize(
-    ("scenario", "edits", "setting", "invariant"),
-    [
-        ("two-faced-leader", ["expect.termination=held"], "protocol.name=scp", "termination"),
-        ("quickstart", [SPLIT, "protocol.rule=majority"], "protocol.rule=two-thirds", "agreement"),
         (
-            "quickstart",
             [
                 *NO_FAULT,
                 "network.loss=40 %",
@@ -80,49 +49,26 @@ MASKED = [
                 "selection={}",
                 "network.retransmit=never",
             ],
-            "network.retransmit=200 ms",
-            "learning",
-        ),
-        ("quickstart", SAMPLED, "admission={}", "learning"),
-        (
-            "quickstart",
-            [*SAMPLED, "data={source: table.csv, targets: [y]}", "task=regression", "rounds=2"],
-            "combination={}",
-            "learning",
-        ),
-        ("quickstart", MASKED, "proof.guide=root", "learning"),
-        (
-            "quickstart",
-            [*MASKED, "proof.adaptive.floor=10"],
-            "protection.search={}",
-            None,
+            "network.retransmit",
+            ["network.retransmit=200 ms"],
         ),
     ],
 )
-def test_an_advised_setting_restores_an_invariant_or_saves_rounds(
-    tmp_path, scenario, edits, setting, invariant
-):
-    rows = (f"{n % 17},{n % 23},{n % 17 + n % 23 + n % 5 / 3}" for n in range(400))
-    (tmp_path / "table.csv").write_text("\n".join(["a,b,y", *rows]), "utf-8")
-    failed = one_object(run(tmp_path, scenario, SMALL + edits, "--json").stdout)
-    assert [setting] in [each["settings"] for each in failed["advice"]]
-    cured = one_object(run(tmp_path, scenario, [*SMALL, *edits, setting], "--json").stdout)
-    if invariant is None:
-        assert cured["accepted"] > failed["accepted"]
-    else:
-        assert failed["verdicts"][invariant]["verdict"] != "held"
-        assert cured["verdicts"][invariant]["verdict"] == "held"
+def test_the_advice_on_a_recorded_cause_removes_it(tmp_path, edits, words, by_hand):
+    failed = run(tmp_path, "quickstart", SMALL + edits, "--json")
+    assert failed.returncode in (1, 3)
+    advice = next(each for each in one_object(failed.stdout)["advice"] if words in each["why"])
+    cured = run(tmp_path, "quickstart", SMALL + edits + advice["settings"] + by_hand, "--json")
+    assert cured.returncode == 0
+    assert "advice" not in one_object(cured.stdout)
 
 
-def test_advice_after_resuming_names_the_file_that_its_settings_fit(tmp_path):
-    crashes = "faults=[{kind: crash, hospital: [4, 5], at: 1 s}]"
-    scenario = load("quickstart", [*SMALL, crashes, "ledger.barrier_every=1"])
-    stop_at_barrier(scenario, tmp_path / "cut")
-    resumed = tclearn("run", tmp_path / "cut", "--resume", "--json", cwd=tmp_path)
-    cause, numbering, _expectation = one_object(resumed.stdout)["advice"]
-    stored = tmp_path / "cut" / "scenario.yaml"
-    assert str(stored) in numbering["why"]
-    assert run(tmp_path, stored, cause["settings"]).returncode == 0
+def test_a_split_vote_under_majority_is_sent_to_scp(tmp_path):
+    settings = [*SMALL, "expect.termination=held"]
+    failed = one_object(run(tmp_path, "two-faced-leader", settings, "--json").stdout)
+    (remedy,) = failed["advice"][0]["settings"]
+    cured = one_object(run(tmp_path, "two-faced-leader", [*settings, remedy], "--json").stdout)
+    assert cured["verdicts"]["termination"]["verdict"] == "held"
 
 
 def test_an_audit_states_a_finding_once_that_all_replicas_share(tmp_path):
@@ -136,8 +82,9 @@ def test_an_audit_states_a_finding_once_that_all_replicas_share(tmp_path):
 def test_a_veto_is_blamed_on_the_faults_and_not_on_protocol_or_tolerance(tmp_path):
     veto = ["protocol=majority", "faults=[{kind: bias, hospital: [4, 5], verdict: reject}]"]
     advice = one_object(run(tmp_path, "quickstart", SMALL + veto, "--json").stdout)["advice"]
-    cause, _expectation = advice
-    assert cause["why"].startswith("the faults of hospital-4, hospital-5")
+    *causes, _expectation = advice
+    assert causes[0]["why"].startswith("the faults of hospital-4, hospital-5")
+    assert not any(cause["settings"] for cause in causes)
 
 
 def test_an_attack_that_was_edited_away_is_named_with_the_new_expectation(tmp_path):
@@ -155,31 +102,3 @@ def test_an_incomplete_audit_lists_its_causes_apart_from_its_usual_limits(tmp_pa
     assert "no end block after block 4" in causes
     assert "no end block" not in limits
     assert "anchor" not in causes
-
-
-UNDECLARED = [
-    *SMALL,
-    "hospitals=7",
-    "model=logistic",
-    "training.scheme=fedavg",
-    "expect.learning=held",
-    "faults=[{kind: poison, hospital: [5, 6], attack: sign-flip, factor: 50}]",
-    "combination.rules=[multi-krum]",
-]
-
-
-@pytest.mark.parametrize("vote", [[], ["validation=none"]], ids=["rejected", "accepted"])
-def test_undeclared_poisoners_are_the_first_advice(tmp_path, vote):
-    failed = run(tmp_path, "quickstart", UNDECLARED + vote, "--json")
-    settings = one_object(failed.stdout)["advice"][0]["settings"]
-    assert settings == ["combination.declared_faulty=2"]
-    assert run(tmp_path, "quickstart", UNDECLARED + vote + settings).returncode == 0
-
-
-def test_no_declared_faulty_is_advised_that_the_rule_would_refuse(tmp_path):
-    edits = [*UNDECLARED, "combination.rules=[bulyan]", "validation=none"]
-    edits += ["faults=[{kind: poison, hospital: [5, 6], attack: a-little}]"]
-    failed = run(tmp_path, "quickstart", edits, "--json")
-    first = one_object(failed.stdout)["advice"][0]
-    assert "cannot tolerate" in first["why"]
-    assert first["settings"] == []

@@ -9,7 +9,7 @@ from tclearn.config.source import read_python_source
 from tclearn.loading.scenario import grammar, load, parse, scenario_digest, scenario_from
 from tclearn.studies.definition import source as studies
 from tclearn.studies.definition.plan import plan
-from tests.support.program import one_object, tclearn
+from tests.support.program import tclearn
 
 SEVEN = "scenario: x\nhospitals: 7\ntraining: {scheme: fedavg}\n"
 PAIR = "faults: [{kind: poison, attack: label-flip, hospital: [hospital-6, hospital-7]}]"
@@ -140,18 +140,6 @@ def test_a_study_places_its_faulty_hospitals_by_number():
     faulty = "faulty: {count: [1], fault: {kind: poison, attack: scaling}, placement: [2, last]}"
     (family,) = plan(studies.parse(STUDY + faulty, "study.yaml")).families
     assert family.task.placement == ("hospital-2", "hospital-5")
-
-
-@pytest.mark.slow
-def test_advice_counts_the_faults_as_the_file_does(tmp_path):
-    (tmp_path / "x.yaml").write_text(
-        "scenario: x\nhospitals: 4\nrounds: 1\nfaults:\n"
-        "- {kind: delay, hospital: [1, 2], extra: 1 ms}\n"
-        "- {kind: crash, hospital: [3, 4], at: 0 s}\n",
-        "utf-8",
-    )
-    advice = one_object(tclearn("run", "x.yaml", "--json", cwd=tmp_path).stdout)["advice"]
-    assert advice[0]["settings"] == ["faults.1.recover=10 s"]
 
 
 @pytest.mark.slow

@@ -163,19 +163,14 @@ def _check_blame(result, honest):
 
 
 def _check_advice(result, keys, folder):
-    origins = [0] * len(result.scenario.faults)  # the file has one entry for all hospitals
-    advised = dict.fromkeys(
-        advice.settings for advice in advise(result, origins) if advice.settings
-    )
+    advised = dict.fromkeys(advice.settings for advice in advise(result) if advice.settings)
     for number, settings in enumerate(advised):
         if settings[0].startswith("expect."):
             continue  # it is no remedy
         cured = run(load_keys(keys, folder, settings), folder / f"cured-{number}")
         named = {setting.partition("=")[0] for setting in settings}
         advised_again = {
-            setting.partition("=")[0]
-            for step in advise(cured, origins)
-            for setting in step.settings
+            setting.partition("=")[0] for step in advise(cured) for setting in step.settings
         }
         if (
             named & advised_again

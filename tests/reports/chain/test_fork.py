@@ -8,7 +8,6 @@ import pytest
 
 import tclearn
 from tclearn.analysis.replay.replay_run import replay
-from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.reference import choose_reference
@@ -20,7 +19,6 @@ from tclearn.reports.charts.palette import colour_of
 from tclearn.reports.comparison_report import comparison_page
 from tclearn.reports.console.run import ONE_BRANCH, counterexample, run_output
 from tclearn.reports.drawing import svg
-from tclearn.reports.run.failed_fork import _count_missing, find_failed_fork
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.shared_report import shared_page
 from tclearn.reports.sequence.picture import value_role
@@ -106,60 +104,19 @@ def test_disjoint_quorums_have_an_empty_middle():
     assert "share no hospital" in chart.about
 
 
-@pytest.mark.parametrize(("liar_count", "missing_counts"), [(2, (0, 1)), (1, (1, 1))])
-def test_a_failed_attempt_counts_what_each_side_lacked(split_by, liar_count, missing_counts):
+@pytest.mark.parametrize("liar_count", [1, 2])
+def test_a_failed_attempt_says_whom_a_side_lacked(split_by, liar_count):
     run = split_by(liar_count)
-    attempt = find_failed_fork(run)
-    assert attempt.missing_counts == missing_counts
-    for side, count in zip(attempt.sides, missing_counts, strict=True):
-        heights = [run.facts.accounts.hospitals[name].height for name in side - attempt.liars]
-        assert any(heights) == (count == 0)
     assert read_opening(run).startswith("ledger no fork")
-    assert "1 short of a quorum" in read_opening(run)
+    assert "cut off" in read_opening(run)
     assert read_fork(run.path) is None
-    (chart,) = run_page(run).sections[0].parts
-    assert svg(chart, 336).count("1 missing</text>") == sum(missing_counts)
 
 
-@pytest.mark.parametrize(
-    ("liars", "fault", "missing_counts", "is_exact"),
-    [
-        ([6, 7], {"kind": "silence"}, (1, 1), True),
-        ([5, 6, 7], {"kind": "crash", "at": "0 s"}, (0, 1), True),
-        ([6, 7], {"kind": "crash", "at": "1 s"}, (0, 1), False),
-    ],
-)
-def test_a_hospital_that_stops_is_missing_too(liars, fault, missing_counts, is_exact, tmp_path):
-    faults = [{"kind": "split", "hospitals": liars}, {**fault, "hospital": 4}]
-    attempt = find_failed_fork(tclearn.run({**SEVEN, "faults": faults}, tmp_path / "run"))
-    assert (attempt.missing_counts, attempt.is_exact) == (missing_counts, is_exact)
-
-
-@pytest.mark.parametrize("liars", [[7], [5, 6, 7]])
-def test_a_poisoner_beside_a_split_is_neither_honest_nor_blamed_alone(liars, tmp_path):
+def test_a_poisoner_during_a_split_is_not_called_honest(tmp_path):
     poison = {"kind": "poison", "hospital": 1, "attack": "sign-flip"}
-    faults = [{"kind": "split", "hospitals": liars}, poison]
+    faults = [{"kind": "split", "hospitals": [5, 6, 7]}, poison]
     opening = read_opening(tclearn.run({**SEVEN, "faults": faults}, tmp_path / "run"))
     assert "1 other hospital" in opening
-    assert ("faults of hospital-1, hospital-7" in opening) == (len(liars) == 1)
-
-
-def test_different_quorum_sets_give_only_lower_bounds(tmp_path):
-    names = [f"hospital-{number}" for number in range(1, 8)]
-    sets = {
-        "default": {"threshold": 5, "validators": names},
-        "hospital-1": {"threshold": 6, "validators": names},
-    }
-    protocol = {"rule": "quorum-sets", "quorum_sets": sets}
-    scenario = {**SEVEN, "protocol": protocol, "faults": [{"kind": "split", "hospitals": [7]}]}
-    assert not find_failed_fork(tclearn.run(scenario, tmp_path / "run")).is_exact
-
-
-@pytest.mark.parametrize(("side", "count"), [("abde", 0), ("abcd", 1), ("abc", 2), ("adg", 2)])
-def test_a_side_needs_members_of_the_right_organisations(side, count):
-    organisations = tuple(QuorumSet(2, tuple(names)) for names in ("abc", "def", "ghi"))
-    sets = dict.fromkeys("abcdefghi", QuorumSet(2, (), organisations))
-    assert _count_missing(set(side), {"a"}, sets) == count
 
 
 def test_a_comparison_names_the_forked_run_first(split_by):

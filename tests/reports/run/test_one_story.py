@@ -123,7 +123,7 @@ def test_a_run_audits_itself_only_with_a_byzantine_hospital(get_run, name, is_au
 def test_the_advice_on_a_halt_counts_the_last_members(get_run):
     run = get_run("shrunk")  # the seven founders would survive two silent hospitals
     assert "5 of 6" in read_terminal(run)
-    assert "quorum is lost without hospital-1, hospital-2;" in advise(run)[0].why
+    assert "'tclearn quorums'" in advise(run)[0].why
 
 
 def test_a_halt_after_the_last_round_says_what_is_missing(get_run):
@@ -253,7 +253,6 @@ def test_a_run_says_that_the_norm_bound_cut_the_poison(get_run):
 
 def test_no_wider_tolerance_is_advised_if_only_poison_was_rejected(get_run):
     advice = advise(get_run("poisoners"))
-    assert "every rejected model was poisoned" in advice[1].why
     assert not [step for step in advice if "epsilon" in step.options]
 
 

@@ -47,8 +47,6 @@ class Excess:
     can_halt: bool
     """Whether every running quorum needs an attacker that obstructs the round in which the run
     stopped."""
-    can_halt_alone: bool
-    """Whether the attackers could halt the ledger even if the stopped members returned."""
 
 
 def find_excess(run: RunResult) -> Excess | None:
@@ -77,7 +75,6 @@ def find_excess(run: RunResult) -> Excess | None:
         befouled=befouled,
         stopped=stopping_hospitals(faults).intersection(sets) - attackers,
         can_halt=can_halt,
-        can_halt_alone=meets_every_quorum(obstructors, sets),
     )
 
 

@@ -15,7 +15,6 @@ from .ending_text import (
     explain_unconvicted,
     explain_waits,
 )
-from .failed_fork import describe_missing_partition
 from .poisoning import name_or_count
 
 
@@ -39,7 +38,6 @@ def _list_events(run: RunResult, ending: RunEnding) -> Iterator[str]:
     # The reasons are clauses in lower case, so they continue the last sentence.
     if deeds := ". ".join(describe_attacker_actions(run, ending)):
         yield "; ".join((deeds, *explain_unconvicted(run, ending)))
-    yield from describe_missing_partition(run)
     if ending.rounds is not None and ending.rounds.withdrawn:
         yield f"The coalition withdrew {plural(ending.rounds.withdrawn, 'accepted model')}"
     is_halt_explained = bool(waits) and ending.ledger is LedgerStatus.HALTED

@@ -31,7 +31,7 @@ FORK_NEEDS_PARTITION: Final = (
     "a fork also needs a divided network, with the attackers on both sides; replace their faults "
     "by 'split', or let a partition separate each twin (NAME/twin) from its hospital"
 )
-"""The advice of runs and studies if `lacks_partition` holds and nothing has forked."""
+"""The advice of a study if `lacks_partition` holds and nothing has forked."""
 
 
 def tampers(fault: Fault) -> bool:

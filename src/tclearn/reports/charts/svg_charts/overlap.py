@@ -22,9 +22,9 @@ def draw_overlap(chart: OverlapChart, width_px: int, background: str | None) -> 
     left, right = chart.sides
     column_px = (width_px - 2) / 3
     columns = (
-        [*_draw_column(left.own, VALUE_ROLES[0], column_px, left.lack)],
-        [*_draw_column(chart.shared, "rejected", column_px, "")],
-        [*_draw_column(right.own, VALUE_ROLES[1], column_px, right.lack)],
+        [*_draw_column(left.own, VALUE_ROLES[0], column_px)],
+        [*_draw_column(chart.shared, "rejected", column_px)],
+        [*_draw_column(right.own, VALUE_ROLES[1], column_px)],
     )
     row_count = max(map(len, columns))
     box_px = _HEADING_PX + 2 * _MARGIN_PX + row_count * _ROW_PX
@@ -32,7 +32,7 @@ def draw_overlap(chart: OverlapChart, width_px: int, background: str | None) -> 
     parts = []
     for index, side in enumerate(chart.sides):
         role = VALUE_ROLES[index]
-        box = _draw_box(2 * column_px, box_px, role, is_dashed=bool(side.lack))
+        box = _draw_box(2 * column_px, box_px, role)
         y = box_px - _HEADING_PX / 2 if index else _HEADING_PX / 2
         heading = label(column_px, y, side.heading, role, text_anchor="middle", font_weight="bold")
         parts.append(moved(1 + index * column_px, 1 + index * _HEADING_PX, box, heading))
@@ -43,23 +43,21 @@ def draw_overlap(chart: OverlapChart, width_px: int, background: str | None) -> 
     return canvas(chart.title, width_px, box_px + _HEADING_PX + 2, background, *parts)
 
 
-def _draw_column(names: Sequence[str], role: Role, width: float, lack: str) -> Iterator[Markup]:
+def _draw_column(names: Sequence[str], role: Role, width: float) -> Iterator[Markup]:
     if len(names) > ROWS_MAX:
         names = [*names[: ROWS_MAX - 1], f"{len(names) - ROWS_MAX + 1} more"]
     for name in names:
-        yield _draw_name_box(name, role, width, is_empty=False)
-    if lack:
-        yield _draw_name_box(lack, "neutral", width, is_empty=True)
+        yield _draw_name_box(name, role, width)
 
 
-def _draw_name_box(text: str, role: Role, column_px: float, *, is_empty: bool) -> Markup:
+def _draw_name_box(text: str, role: Role, column_px: float) -> Markup:
     width = column_px - 2 * _MARGIN_PX
     height = _ROW_PX - 4
     name = label(width / 2, height / 2, shorten(text, width - 4), text_anchor="middle")
-    return tag("g", tag("title", text), _draw_box(width, height, role, is_dashed=is_empty), name)
+    return tag("g", tag("title", text), _draw_box(width, height, role), name)
 
 
-def _draw_box(width: float, height: float, role: Role, *, is_dashed: bool) -> Markup:
+def _draw_box(width: float, height: float, role: Role) -> Markup:
     return tag(
         "rect",
         width=number(width),
@@ -69,5 +67,4 @@ def _draw_box(width: float, height: float, role: Role, *, is_dashed: bool) -> Ma
         fill_opacity="0.09",
         stroke=colour_of(role),
         stroke_width="1.5",
-        stroke_dasharray="5 4" if is_dashed else None,
     )
