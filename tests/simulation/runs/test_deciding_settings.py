@@ -143,12 +143,12 @@ def test_validation_is_named_if_its_checks_reject_most_models(settings, applies)
     assert find(*settings) == ({Deciding.REJECTIONS} if applies else set())
 
 
-@pytest.mark.parametrize("cause", [TWO, "training.learning_rate=30"])
-def test_a_run_warns_of_its_rejections_once(cause):
+@pytest.mark.parametrize(("cause", "count"), [(TWO, 0), ("training.learning_rate=30", 1)])
+def test_a_run_warns_of_its_rejections_only_if_the_rounds_were_honest(cause, count):
     strict = "validation={epsilon_global: 0 %, epsilon_local: 0 %, score: likelihood}"
     scenario, coalition, outcome = train(cause, strict, "rounds=8")
     assert Deciding.REJECTIONS in find_deciding_settings(scenario, coalition.cohort, outcome)
-    assert sum("reject" in each for each in list_warnings(scenario, coalition, outcome)) == 1
+    assert sum("reject" in each for each in list_warnings(scenario, coalition, outcome)) == count
 
 
 def test_the_quickstart_has_no_deciding_setting():
@@ -163,10 +163,8 @@ def test_a_run_prints_each_finding_on_one_line(tmp_path):
     settings = *BY_SITE, TRIMMED, f"faults=[{flip([4, 5])}]", VOTE
     options = (word for setting in settings for word in ("--set", setting))
     done = program.tclearn("run", "s.yaml", "--out", "run", *options, cwd=tmp_path)
-    warnings = tclearn.load_run(tmp_path / "run").facts.warnings[:3]
-    for warning, key in zip(
-        warnings, ("declared_faulty", "combination", "validation"), strict=True
-    ):
+    warnings = tclearn.load_run(tmp_path / "run").facts.warnings[:2]
+    for warning, key in zip(warnings, ("declared_faulty", "combination"), strict=True):
         assert key in warning
         assert len(f"warning    {warning}") <= 80
         assert warning in done.stdout

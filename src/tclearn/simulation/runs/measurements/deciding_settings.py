@@ -1,7 +1,7 @@
 """Finds the settings that decide a run's result although its user may never have chosen them.
 
-Runs print each finding with its figures. Studies store its key with each replication, and print one
-line for all the cells that it concerns.
+Runs print each finding with its figures, except for rejections, which their summary counts anyway.
+Studies store its key with each replication, and print one line for all the cells that it concerns.
 """
 
 from statistics import fmean, harmonic_mean
@@ -26,14 +26,19 @@ _TOPPED_UP_SHARE_MAX: Final = 0.25
 """The share of topped-up hospitals above which a partition is much less skewed than its alpha."""
 
 
-def find_deciding_settings(
+def find_deciding_settings(scenario: Scenario, cohort: Cohort, outcome: Outcome) -> list[Deciding]:
+    """Return the findings that apply to a run."""
+    rejections = [Deciding.REJECTIONS] if _rejects_most_models(scenario, outcome) else []
+    return [*describe_deciding_settings(scenario, cohort, outcome), *rejections]
+
+
+def describe_deciding_settings(
     scenario: Scenario, cohort: Cohort, outcome: Outcome
 ) -> dict[Deciding, str]:
-    """Return the findings that apply to a run, each with a message that gives its figures."""
+    """Return the findings that a run prints, each with a message that gives its figures."""
     messages = {
         Deciding.POISONERS: _describe_poisoners(scenario, outcome),
         Deciding.WEIGHTS: describe_equal_weights(scenario, cohort),
-        Deciding.REJECTIONS: _describe_rejections(scenario, outcome),
         Deciding.TOP_UP: _describe_top_up(scenario, cohort),
     }
     return {finding: message for finding, message in messages.items() if message}
@@ -82,10 +87,8 @@ def _describe_top_up(scenario: Scenario, cohort: Cohort) -> str:
     )
 
 
-def _describe_rejections(scenario: Scenario, outcome: Outcome) -> str:
-    """Say if the checks of `validation` rejected most candidates, whether poisoned or not."""
+def _rejects_most_models(scenario: Scenario, outcome: Outcome) -> bool:
+    """Whether the checks of `validation` rejected most candidates, whether poisoned or not."""
     if not scenario.validation.checks or any(fault.byzantine for fault in scenario.faults):
-        return ""  # malformed models and lying voters cause rejections with any setting
-    count = sum(map(is_voted_down, outcome.rounds))
-    total = count_candidates(outcome)
-    return f"validation rejected {count} of {plural(total, 'model')}" if 2 * count > total else ""
+        return False  # malformed models and lying voters cause rejections with any setting
+    return 2 * sum(map(is_voted_down, outcome.rounds)) > count_candidates(outcome)
