@@ -69,7 +69,7 @@ def core_scenario(report: QuorumAnalysis) -> str:
         "hospitals": list(names.values()),
         "tags": tags,
         "protocol": {
-            "name": "scp",
+            "name": graph.protocol,
             "rule": "quorum-sets",
             "quorum_sets": {DEFAULT: next(iter(sets.values()))} if alike else sets,
         },

@@ -94,7 +94,7 @@ def _apply_protocol(graph: TrustGraph, section: object) -> TrustGraph:
     except ValidationError:
         note = f"The protocol '{sanitise_input(name)}' is unknown, so the analysis assumes SCP."
         return replace(graph, notes=(note,))
-    return replace(graph, has_fixed_sets=not protocol.announces_quorum_sets)
+    return replace(graph, protocol=str(protocol.name))
 
 
 def _find_path(tree: Mapping[str, Any], source: str) -> tuple[str, ...]:
