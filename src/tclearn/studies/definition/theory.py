@@ -223,7 +223,12 @@ def _predict_task(task: CellTask, question: Question) -> _Rate | None:
 
         return of_groups
     rate = _predict_by_count(scenario, question.of, task.fault, task.placement, verdicts)
-    return None if rate is None else lambda count: rate(_count_corrupted_in_time(task, count))
+    if rate is None:
+        return None
+    if question.of == "agreement" and task.twins_all:  # a fork needs two honest hospitals
+        size = len(_running_quorums(scenario).hospitals)
+        return lambda count: rate(count) if count <= size - 2 else 1.0
+    return lambda count: rate(_count_corrupted_in_time(task, count))
 
 
 def _count_corrupted_in_time(task: CellTask, count: int) -> int:
