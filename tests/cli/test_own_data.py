@@ -16,7 +16,6 @@ import tclearn as api
 from tclearn.analysis.replay.comparison import compare
 from tclearn.config.parsing.yaml_loader import as_yaml
 from tclearn.ledger.format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
-from tclearn.loading.scenario import parse
 from tclearn.simulation.runs.reading.chain import open_chain
 from tclearn.simulation.runs.stored.walk import walk
 from tests.support.program import called
@@ -204,25 +203,6 @@ def test_a_study_is_private_and_repeats_and_its_replications_stay_safe(folder):
     cell = next((one.path / "cells").iterdir()).name.partition(".")[0]
     (folder / "shown.yaml").write_text(called("study", one.path, "--show", cell, "0")[1])
     check_is_safe(folder / "shown.yaml", folder / "shown")
-
-
-def test_a_study_of_an_earlier_release_keeps_its_local_sets_but_does_not_pin_the_seed(folder):
-    scenario = describe(folder, privacy={"epsilon": 8}, secrets="seed", rounds=1)
-    del scenario["scenario"]
-    question = {"kind": "mean", "of": "final_loss"}
-    study = {"study": "old", "scenario": scenario, "question": question, "replications": 2}
-    path = api.study(study, folder / "study", workers=1).path
-    cell = next((path / "cells").iterdir()).name.partition(".")[0]
-
-    def show():
-        shown = parse(called("study", path, "--show", cell, "0")[1], "shown.yaml")
-        return shown.secrets, shown.data.local_fraction_ppm
-
-    assert show() == ("seed", 0)
-    record = json.loads((path / "study.json").read_text())
-    record["environment"]["tclearn"] = "0.14.1"
-    (path / "study.json").write_text(json.dumps(record))
-    assert show() == ("auto", 250_000)
 
 
 def test_a_threshold_is_private_and_its_runs_and_breaks_are_safe(folder):

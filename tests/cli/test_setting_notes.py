@@ -59,9 +59,8 @@ def test_a_study_tells_its_notes_first_and_stores_them():
 @pytest.mark.parametrize("fidelity", ["learning", "full"])
 def test_identical_cells_are_not_called_too_close_to_tell(fidelity):
     facts = studied("setting-ignored", f"fidelity={fidelity}", "rounds=1", "signature=Ed25519")
-    cause, effect = facts.notes
-    assert "one step" in cause
-    assert "training.momentum changed nothing" in effect
+    (effect,) = facts.notes
+    assert "validation.epsilon_global changed nothing" in effect
     assert "identical" in describe_finding(facts)
 
 

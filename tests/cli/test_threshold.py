@@ -97,7 +97,7 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     replayed = tclearn("explore", "small.yaml", "--termination", "--case", halt["case"])
     assert "termination" in replayed.stdout
     assert replayed.returncode == 1
-    assert result["quorum_change"]["settings"] == ["protocol={name: pbft}"]
+    assert result["quorum_change"]["settings"] == ["protocol={}", "protocol=pbft"]
     scores = result["scores"]
     assert scores["honest"] - scores["attacked"][thresholds["model"]["attack"]]["1"] > 0.025
     assert (scores["margin"], result["weakest"]) == (0.025, ["model", "halt"])

@@ -143,10 +143,10 @@ def test_the_hints_lead_to_a_file_that_loads(text, hints):
 @pytest.mark.parametrize(
     "text", ["weights: {1: 2}", "protocol: {stake: [2, 1]}", "hospitals: [{name: a, weight: 2}]"]
 )
-def test_weighted_votes_are_refused_with_their_alternatives(text):
+def test_weighted_votes_are_refused_with_the_analysis_as_their_only_alternative(text):
     (message,) = refuse(text)
     assert "tclearn quorums" in message
-    assert "faulty.by" in message
+    assert "faulty.by" not in message
 
 
 def test_the_advised_file_weighs_votes():

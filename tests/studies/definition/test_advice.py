@@ -110,9 +110,9 @@ REMEDIES = [
         "faulty.placement: null",
     ),
     (
-        HALT + "network.loss: 5 %\nsweep: {a: {b: {network: {graph: ring}}}}",
-        "dotted key such as network.graph",
-        "sweep: {a: {b: {network.graph: ring}}}",
+        HALT + "quorum: 4\nsweep: {a: {b: {protocol: {name: pbft}}}}",
+        "dotted key such as protocol.name",
+        "sweep: {a: {b: {protocol.name: pbft}}}",
     ),
 ]
 

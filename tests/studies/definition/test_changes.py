@@ -183,20 +183,23 @@ def test_the_axis_overrules_the_command_line_and_that_the_study(base):
     )
 
 
-def test_a_mapping_replaces_the_keys_of_the_study_but_not_those_of_its_base(base):
+def test_a_mapping_keeps_the_keys_of_the_study_and_those_of_its_base(base):
     expected = load(base, ["network.loss=0.1", "network.latency.mean=90 ms"])
     assert first_cell({"network": {"loss": 0.1, "latency.mean": "90 ms"}}) == expected
     setting = "network={loss: 0.1, latency.mean: 90 ms}"
-    assert first_cell({"network.graph": "path"}, setting) == expected
+    assert first_cell({}, setting) == expected
+    on_path = load(base, ["network.graph=path", setting])
+    assert first_cell({"network.graph": "path"}, setting) == on_path != expected
     assert first_cell({}, "model={kind: logistic}") == load(base, ["model=logistic"])
-    assert first_cell({}, "rounds=3", "scenario={hospitals: 8}").rounds == 4
+    assert first_cell({}, "rounds=3", "scenario={hospitals: 8}").rounds == 3
+    assert first_cell({}, "rounds=3", "scenario={}").rounds == 4
 
 
-def test_a_note_names_the_value_of_a_study_that_gives_way_to_that_of_its_base(base):
+def test_a_note_names_the_value_of_a_study_that_an_empty_mapping_drops(base):
     text = json.dumps(STUDY | {"network.graph": "path"})
-    (note,) = planned(text, "network={loss: 0.1}").notes
-    assert "drops scenario.network.graph;" in note
-    assert planned(text, "network={loss: 0.1}", "network.graph=star").notes == ()
+    assert planned(text, "network={loss: 0.1}").notes == ()
+    (note,) = planned(text, "network={}").notes
+    assert "scenario.network.graph" in note
 
 
 def test_an_axis_compares_a_section_with_none():
@@ -274,7 +277,7 @@ def test_a_mapping_edits_an_entry_of_a_list_of_the_base(base, setting):
     ("faults", "setting"),
     [
         ("none", "faults.0={kind: silence, hospital: 1}"),
-        ([{"kind": "silence", "hospital": 5}], "faults.0={hospital: 6}"),
+        ([{"kind": "silence", "hospital": 5}], "faults.1={hospital: 6}"),
     ],
 )
 def test_no_override_of_an_entry_revives_a_list_that_the_study_replaced(base, faults, setting):

@@ -49,6 +49,6 @@ def test_a_cell_without_its_reference_is_noted():
 
 
 def test_random_faults_have_no_place_among_counted_ones():
-    sweep = "sweep={side: {counted: {}, drawn: {faulty: {chance: 10 %, fault: {kind: silence}}}}}"
+    sweep = "sweep={side: {counted: {}, drawn: {faulty: {count: all, chance: 10 %}}}}"
     with pytest.raises(ScenarioError, match="write a study for each"):
         planned(STUDY, sweep)

@@ -335,9 +335,7 @@ def test_overrides_reach_the_study_its_axes_and_its_scenario() -> None:
 
 def test_a_base_is_changed_key_by_key(tmp_path: Path) -> None:
     text = "study: x\nbase: scp-hierarchical\nquestion: {of: termination}\nscenario:\n"
-    text += (
-        "  network: {latency: {distribution: constant, value: 1 ms}}\n  protocol: {name: pbft}\n"
-    )
+    text += "  network: {latency: {distribution: constant, value: 1 ms}}\n  protocol: pbft\n"
     (task,) = (each.task for each in planned(text).families)
     assert task.scenario.protocol.name == "pbft"
     assert task.scenario.protocol.rule == "quorum-sets"

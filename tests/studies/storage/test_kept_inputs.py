@@ -16,7 +16,7 @@ study: small
 scenario: {rounds: 1, hospitals: 4, costs: costs.yaml}
 calibration: calibration.yaml
 sweep:
-  machine: {usual: {rounds: 1}, other: {costs: other/Costs.yaml}}
+  machine: {usual: {rounds: 2}, other: {costs: other/Costs.yaml}}
 question: {kind: mean, of: latency_us}
 replications: 2
 """

@@ -102,8 +102,8 @@ def test_members_that_need_another_hospital_as_a_relay_are_linked_directly():
     ("protocol", "attack", "breaks", "advised"),
     [
         ("{rule: majority}", "equivocation", 1, ("protocol.rule=two-thirds",)),
-        ("{name: authority, authority: a}", "silence", 1, ("protocol={name: scp}",)),
-        ("{name: majority, rule: majority}", ACTIVE_ATTACK, 1, ("protocol={name: pbft}",)),
+        ("{name: authority, authority: a}", "silence", 1, ("protocol={}",)),
+        ("{name: majority, rule: majority}", ACTIVE_ATTACK, 1, ("protocol={}", "protocol=pbft")),
         (
             "{quorum_sets: {default: {threshold: 3, validators: [a, b, c, d, e]}}}",
             "equivocation",

@@ -18,10 +18,12 @@ from ..overrides.kind_changes import (
     find_stale_keys,
     find_unfit_keys,
 )
+from ..overrides.merging import list_edits
 from ..parsing.document import Assignment, Document, find, refuse_all
 from ..parsing.grammar import JsonSchema, default_at
 from ..parsing.selectors import find_hospital_key, read_hospitals
-from ..parsing.spelling import spell_choice, spell_out
+from ..parsing.spelling import spell_choice, spell_out, spell_value
+from ..parsing.stored_scenarios import spell_earlier_defaults
 from ..parsing.yaml_loader import DEPTH_MAX, Tree, advise_on_null, dotted, read_yaml
 from ..scenario import BY_SITE
 from ..schema.data_section import find_source_keys
@@ -127,6 +129,8 @@ def put(
         setter.set(full_key.split(".", DEPTH_MAX), part, author or str(place))
     # The next change may concern a part of this value.
     spell_out(document, grammar, only=find_root(key))
+    if document.has_earlier_axes:
+        spell_earlier_defaults(document.tree)
 
 
 class Setter:
@@ -145,7 +149,33 @@ class Setter:
         self._place = place
 
     def set(self, steps: Sequence[str], value: Tree, author: str) -> None:
-        """Set a value at the end of some keys and indices."""
+        """Set a value at the end of some keys and indices; a mapping is merged, see `merging`."""
+        container, path, step = self._walk(steps)
+        edits = self._list_edits(container, path, step, value)
+        if not edits:
+            self._replace(container, path, step, value, author)
+        # All keys are marked as overrides first, so that setting one cannot discard another.
+        self._document.overrides.update(dict.fromkeys(edits, self._place))
+        for key, part in edits.items():
+            self._replace(*self._walk([*map(str, key)]), part, author)
+
+    def _list_edits(
+        self, container: Tree, path: YamlPath, step: str, value: Tree
+    ) -> dict[YamlPath, Tree]:
+        """The parts of a mapping that is merged, by their paths; empty if it replaces the value."""
+        if not isinstance(value, dict) or self._document.has_earlier_axes:
+            return {}
+        if self._has_dots(path) or self._has_dots((*path, step)):
+            return {}  # axes and labels have an order, as the entries of a list do
+        key = self._index(container, path, step) if isinstance(container, list) else step
+        target = (*path, key)
+        origin = Document(self._document.file, overrides={(): self._place})
+        spelled = spell_value(value, target, origin, self._grammar)
+        edits = dict(list_edits(find(container, (key,)), spelled, target, self._grammar))
+        return {} if target in edits else edits
+
+    def _walk(self, steps: Sequence[str]) -> tuple[Tree, YamlPath, str]:
+        """Return the container of a value, the container's path, and the value's key or index."""
         container: Tree = self._document.tree
         path: YamlPath = ()
         rest = list(steps)
@@ -155,9 +185,12 @@ class Setter:
                 step = self._find_key(path, step)
                 rest = fit_steps(dotted((*path, step)), container.get(step), rest)
             if not rest:
-                break
+                return container, path, step
             path, container = self._step(container, (*path, step))
 
+    def _replace(
+        self, container: Tree, path: YamlPath, step: str, value: Tree, author: str
+    ) -> None:
         # A choice such as `kind` decides which other keys stay, so it is expanded first.
         if isinstance(container, dict) and isinstance(value, str):
             step, value = spell_choice(container, (*path, step), value, self._grammar)
@@ -267,7 +300,7 @@ class Setter:
                 note = f"{self._place} uses the defaults {values}, unless you set them"
                 warn(note, DroppedSettingWarning, stacklevel=2)
             stale = find_stale_keys(before, after, path, self._grammar)
-        elif (*path[-1:], step) == ("training", "epochs"):
+        elif (*path[-1:], step) == ("training", "epochs") and not self._document.has_earlier_axes:
             # `steps` would replace it, except in a custom loop.
             has_steps, has_loop = (after.get(key, NONE) != NONE for key in ("steps", "loop"))
             stale = ["steps"] if has_steps and not has_loop else []

@@ -1,6 +1,6 @@
 """Gives a scenario file that an earlier release has stored today's form."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, Final
 
 from tclearn.fl.semantics import CURRENT_SEMANTICS, FIRST_WITH_AUTO_TIMEOUTS, LAST_WITH_PAST_RULES
@@ -18,22 +18,35 @@ _STORED_KEYS: Final[Mapping[Path, set[str]]] = {
 }
 """Groups of keys that tclearn stores together, but that users hardly ever write together. One
 complete group identifies a stored file, because edits, overrides and axes may remove the others."""
-EARLIER_DEFAULTS: Final[Mapping[str, Mapping[str, object]]] = {"network": IDEAL_NETWORK}
+EARLIER_DEFAULTS: Final[Mapping[str, Mapping[str, object]]] = {
+    "combination": {"declared_faulty": 1},
+    "data": {"local_fraction": "25 %"},
+    "network": IDEAL_NETWORK,
+}
 """By section, the defaults of releases up to 0.14 for the keys that have another one today."""
 _SEMANTICS: Final = ("data", "semantics")
+_FIRST_DATA_KEYS: Final = {"source", "partition", "global_fraction", "local_fraction"}
 _FIRST_WITH_AUTO_SECRETS: Final = 14
 
 
 def is_stored_scenario(tree: Mapping[str, Any]) -> bool:
     """Whether the values of a scenario come from a file that tclearn has stored."""
+    return count_stored_groups(tree) > 0
+
+
+def count_stored_groups(tree: Mapping[str, Any]) -> int:
+    """Count the groups of keys that a scenario has as completely as a stored one."""
     sections = ((find(tree, path), keys) for path, keys in _STORED_KEYS.items())
-    return any(isinstance(section, dict) and keys <= section.keys() for section, keys in sections)
+    return sum(isinstance(section, dict) and keys <= section.keys() for section, keys in sections)
 
 
-def spell_earlier_defaults(tree: dict[str, Any]) -> None:
-    """Give the keys that a scenario of an earlier release lacks the defaults that they had."""
+def spell_earlier_defaults(tree: dict[str, Any], overridden: Collection[Path] = ()) -> None:
+    """Give the keys that a scenario of an earlier release lacks the defaults that they had.
+
+    A section that an override has added or replaced is today's, and stays as it is.
+    """
     for name, defaults in EARLIER_DEFAULTS.items():
-        if isinstance(section := tree.get(name), dict):
+        if isinstance(section := tree.get(name), dict) and (name,) not in overridden:
             tree[name] = {**defaults, **section}
 
 
@@ -56,26 +69,52 @@ def adopt_current_rules(document: Document, root: Path = ()) -> None:
     """
     tree: Any = find(document.tree, root)
     assigned = {change.path[len(root) :] for change in document.assignments}
-
-    def unpin_secrets(stored_default: str) -> None:
-        if tree.get("secrets") == stored_default and ("secrets",) not in assigned:
-            tree["secrets"] = AUTO
-
     if tree.pop("salt", None) is not None:  # it belongs to one run, like that run's secret
-        unpin_secrets("random")
+        _unpin_secrets(tree, "random", assigned)
 
     number, current = find(tree, _SEMANTICS), CURRENT_SEMANTICS.number
+    data = tree.get("data")
+    is_spelled = isinstance(data, dict) and data.keys() >= _FIRST_DATA_KEYS
+    if number is None and is_spelled and is_stored_scenario(tree):
+        spell_earlier_defaults(tree, document.overrides)  # the first releases stored no number
     if not isinstance(number, int) or not 1 <= number < current:
         return
-    remedy = f"tclearn {LAST_WITH_PAST_RULES} is the last version with the rules of {number}"
+    if document.has_earlier_axes:
+        return  # the cell is labelled with these rules; it can be shown, but not run
     if _SEMANTICS in assigned or not is_stored_scenario(tree):
-        sentence = f"expected {current}, found {number}; remove it: {remedy}"
+        sentence = f"expected {current}, found {number}; remove it: {name_last_version(number)}"
         raise document.refuse((*root, *_SEMANTICS), sentence)
-    spell_auto_timeouts(tree)
-    spell_earlier_defaults(tree)
-    if number < _FIRST_WITH_AUTO_SECRETS:
-        unpin_secrets("seed")
-    tree["data"]["semantics"] = current
+    convert_earlier_scenario(document, tree, assigned)
+
+
+def convert_earlier_scenario(
+    document: Document, tree: dict[str, Any], assigned: Collection[Path] = ()
+) -> None:
+    """Give a scenario of an earlier release today's form, and its document a note.
+
+    Args:
+        assigned: The keys that overrides have set.
+    """
+    number = find(tree, _SEMANTICS)
+    if number is not None:  # a study lacks it if an axis replaces its data
+        spell_auto_timeouts(tree)
+    spell_earlier_defaults(tree, document.overrides)
+    if number is None or number < _FIRST_WITH_AUTO_SECRETS:
+        _unpin_secrets(tree, "seed", assigned)
+    if isinstance(tree["data"], dict):
+        tree["data"]["semantics"] = CURRENT_SEMANTICS.number
     document.notes.append(
-        f"an earlier release stored this file, and today's results may differ; {remedy}"
+        "an earlier release stored this file, and today's results may differ; "
+        + name_last_version(number)
     )
+
+
+def name_last_version(number: int | None) -> str:
+    """Say which version to install for the rules of an earlier `data.semantics`."""
+    rules = "those rules" if number is None else f"the rules of {number}"
+    return f"tclearn {LAST_WITH_PAST_RULES} is the last version with {rules}"
+
+
+def _unpin_secrets(tree: dict[str, Any], stored_default: str, assigned: Collection[Path]) -> None:
+    if tree.get("secrets") == stored_default and ("secrets",) not in assigned:
+        tree["secrets"] = AUTO

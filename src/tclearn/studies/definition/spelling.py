@@ -33,6 +33,7 @@ def spell_out_study(document: Document, grammar: JsonSchema) -> None:
     for key in filter(is_of_scenario, list(tree)):
         for full_key, value in expand_setting(key, tree.pop(key)).items():
             _insert(document, (key,), ("scenario", *full_key.split(".")), value)
+            document.dotted_keys.add(("scenario", *full_key.split(".")))
     for key in (*STUDY_SECTIONS, "fidelity", "replications"):
         if find(tree, ("scenario", key)) is not None:
             _move(document, ("scenario", key), (key,))

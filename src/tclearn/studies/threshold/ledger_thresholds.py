@@ -55,8 +55,8 @@ ATTACKS: Final = {
 
 _CHANGES: Final = (
     ("two-thirds quorums", ("protocol.rule=two-thirds",)),
-    ("SCP with two-thirds quorums", ("protocol={name: scp}",)),
-    ("PBFT", ("protocol={name: pbft}",)),
+    ("SCP with two-thirds quorums", ("protocol={}",)),
+    ("PBFT", ("protocol={}", "protocol=pbft")),
 )
 """The description and settings of each change that may raise a threshold, the smallest change
 first."""

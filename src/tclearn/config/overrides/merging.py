@@ -1,0 +1,66 @@
+"""The rule for a mapping that is set on a section: by `--set`, on an axis, or in a study's base.
+
+The mapping changes only the keys that it has. It replaces the section if it is empty, or if it
+needs nothing of the section and is of another kind or name, or is an entry of a list.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from ..mistakes import Path as YamlPath
+from ..parsing.document import find
+from ..parsing.grammar import JsonSchema, default_at, list_keys, list_schemas
+from ..parsing.yaml_loader import Tree, dotted
+from ..schema.data_section import DATA_SETS
+from ..schema.removal import NONE
+from ..schema.short_forms import expand_for_changes, expand_section, is_fault
+from .kind_changes import KIND_KEYS, is_complete
+
+_FAULT_FORMS: Final = (*KIND_KEYS, "roles")
+"""The keys that tell faults apart; a study's fault may have `roles` instead of a kind."""
+
+
+def list_edits(
+    old: object, new: Tree, path: YamlPath, grammar: JsonSchema
+) -> Iterator[tuple[YamlPath, Tree]]:
+    """Yield the values to replace, each with its path, in order to set `new` on the value `old`."""
+    if not isinstance(new, dict) or not _is_merged(old, new, path, grammar):
+        yield path, new
+        return
+    for key, value in new.items():
+        step = int(key) if _is_index(key, path, grammar) else key
+        yield from list_edits(find(old, (step,)), value, (*path, step), grammar)
+
+
+def _is_merged(old: object, new: dict[str, Tree], path: YamlPath, grammar: JsonSchema) -> bool:
+    if not new:
+        return False
+    if any(_is_index(key, path, grammar) for key in new):
+        return True
+    stands_alone = is_complete(expand_section(dotted(path), new), path, grammar)
+    if isinstance(old, dict):
+        is_entry = isinstance(path[-1], int)
+        return not (stands_alone and (is_entry or _is_other(old, new, path, grammar)))
+    # An absent section starts from its default, unless the mapping can take its place.
+    return old in (None, NONE) and not (stands_alone and default_at(path, grammar))
+
+
+def _is_other(
+    old: dict[str, Tree], new: Mapping[str, Tree], path: YamlPath, grammar: JsonSchema
+) -> bool:
+    """Whether a mapping has another kind or name than the section."""
+    if path[-1] == "data" and new.get("source") in DATA_SETS:
+        return old.get("source", new["source"]) not in DATA_SETS  # it has no columns to declare
+    # Under `arguments` or `tags`, the author chooses the keys, so none of them is special.
+    declared = set(list_keys(list_schemas(path, grammar)))
+    keys = _FAULT_FORMS if is_fault(dotted(path)) else declared & {*KIND_KEYS, "name"}
+    long = expand_for_changes(dotted(path), old, new)
+    return any(
+        new[key] != long.get(key, default_at((*path, key), grammar)) for key in keys if key in new
+    )
+
+
+def _is_index(key: str, path: YamlPath, grammar: JsonSchema) -> bool:
+    """Whether a key is the number of an entry in the list at a path."""
+    is_number = key.isascii() and key.isdigit() and len(key) < 10
+    return is_number and bool(list_schemas((*path, int(key)), grammar))

@@ -1,0 +1,47 @@
+"""Names the data of a stored study relative to its folder, as a stored run does.
+
+The results can then move together with the data, and do not reveal the user's folders.
+"""
+
+from collections.abc import Callable, Mapping
+from copy import deepcopy
+from pathlib import Path
+from typing import Any
+
+from tclearn.config.schema.data_section import DATA_SETS
+from tclearn.config.schema.short_forms import expand_path
+from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
+from tclearn.simulation.runs.stored.recorded import relative_path
+
+
+def relate_data(tree: Mapping[str, Any], folder: Path, origin: Path = Path()) -> dict[str, Any]:
+    """Return a study or a scenario with the paths of its data as seen from `folder`.
+
+    Args:
+        origin: The folder from which its relative paths start now.
+    """
+
+    def relate(source: str) -> str:
+        if source in DATA_SETS:
+            return source
+        names_folder = source.endswith(FOLDER_SUFFIX)
+        return relative_path(folder, origin / source) + FOLDER_SUFFIX * names_folder
+
+    related = deepcopy(dict(tree))
+    _replace_sources(related["scenario"] if "study" in related else related, relate)
+    for points in related.get("sweep", {}).values():
+        # The values of a list are its labels, so they stay.
+        for settings in points.values() if isinstance(points, dict) else ():
+            _replace_sources(settings, relate)
+    return related
+
+
+def _replace_sources(
+    settings: dict[str, Any], relate: Callable[[str], str], above: str = ""
+) -> None:
+    for key, value in settings.items():
+        path = expand_path(f"{above}{key}".removeprefix("scenario."), value)
+        if isinstance(value, dict) and path in ("data", "data.source"):
+            _replace_sources(value, relate, f"{path}.")
+        elif isinstance(value, str) and f"{path}.".startswith("data.source."):
+            settings[key] = relate(value)

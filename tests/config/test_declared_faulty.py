@@ -1,0 +1,37 @@
+"""By default, a robust rule expects as many attackers as the ledger tolerates."""
+
+import pytest
+
+from tclearn.loading.scenario import parse, resolved_yaml
+from tclearn.simulation.coalition.bootstrap import bootstrap
+
+ROBUST = "scenario: s\nhospitals: 10\nmodel: logistic\ntraining: fedavg\ncombination: {}\n"
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ([], 3),
+        (["hospitals=9"], 2),
+        (["hospitals=3"], 1),
+        (["combination.declared_faulty=0"], 0),
+        (["combination.rules=[krum]", "hospitals=7"], 2),
+        (["combination.rules=[bulyan]"], 1),
+        (["combination.rules=[bulyan]", "hospitals=11"], 2),
+        (["combination.rules=[bucketing, median]"], 2),
+        (["combination={rules: [multi-krum], arguments: {keep: 8}}"], 2),
+        (["training.fraction=50 %"], 2),
+        (["notices=[{kind: leave, hospital: 10, from_round: 1}]"], 2),
+    ],
+)
+def test_the_default_follows_the_members_and_fits_the_rules(settings, expected):
+    scenario = parse(ROBUST, "s.yaml", overrides=settings)
+    assert bootstrap(scenario).plan.combination.faulty == expected
+    assert parse(resolved_yaml(scenario), "s.yaml") == scenario
+
+
+def test_a_defence_added_to_a_file_of_an_earlier_release_gets_the_default_of_today():
+    stored = resolved_yaml(parse(ROBUST, "s.yaml", overrides=["combination=none"]))
+    earlier = stored.replace("semantics: 14", "semantics: 13")
+    assert earlier != stored
+    assert parse(earlier, "s.yaml", overrides=["combination={}"]).combination.declared_faulty == 3

@@ -1,0 +1,65 @@
+"""A study runs what its labels say."""
+
+import pytest
+
+from tclearn.config.faults import Twin
+from tclearn.simulation.adversaries.expansion import expand_faults
+from tclearn.studies.definition.idle_axes import check_axes
+from tclearn.studies.definition.theory import predict_cell
+from tclearn.studies.errors import StudyError
+from tclearn.studies.execution.cell import build_scenario
+from tclearn.studies.running import run_study
+from tests.support.studies import Here, planned
+from tests.support.study_files import resolved_yaml
+
+STUDY = "study: s\nscenario: {hospitals: 4, rounds: 1, training: fedavg}\nreplications: 2\n"
+LATENCY = STUDY + "question: {kind: mean, of: latency_us}\n"
+SCORE = STUDY + "question: {kind: mean, of: test_score}\n"
+MASKED = "{protection: masking, proof.norm_bound: 1}"
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        (LATENCY + "sweep: {model.hidden: [[8], [64]]}", "round_us"),
+        (
+            LATENCY + f"sweep: {{a: {{plain: {{}}, pbft: {{protocol: pbft}}, masked: {MASKED}}}}}",
+            "round_us",
+        ),
+        (SCORE + "fidelity: learning\nsweep: {ledger.witnesses: [2, 3]}", "fidelity: full"),
+        (SCORE + "sweep: {training.decay_biases: [true, false]}", "weight_decay"),
+    ],
+)
+def test_an_axis_that_cannot_act_is_refused_unless_it_is_stored(tmp_path, text, advice):
+    study = planned(text)
+    with pytest.raises(StudyError, match=advice):
+        run_study(study, tmp_path / "out", engine=Here())
+    assert not (tmp_path / "out").exists()
+    check_axes(planned(resolved_yaml(study.file)))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        STUDY + "question: {kind: mean, of: round_us}\nsweep: {model.hidden: [[8], [64]]}",
+        SCORE + "sweep: {training.decay_biases: [true, false], training.weight_decay: [0, 0.1]}",
+        LATENCY + "sweep: {size: {small: {}, large: {hospitals: 7, model.hidden: [64]}}}",
+    ],
+)
+def test_an_axis_that_acts_in_some_cell_is_accepted(text):
+    check_axes(planned(text))
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "scp"])
+def test_a_split_has_as_many_twins_as_its_label_and_forks_as_theory_says(tmp_path, protocol):
+    text = "study: s\nfaulty: {count: all, fault: split}\nquestion: {kind: rate, of: fork}\n"
+    settings = "hospitals=7", "rounds=1", "time_limit=1 min", "replications=1"
+    study = planned(text, *settings, f"protocol={protocol}")
+    cells = list(study.families[0].cells())
+    for cell in cells:
+        faults = expand_faults(build_scenario(cell.task, 1)).faults
+        assert sum(isinstance(fault, Twin) for fault in faults) == cell.axes["faulty"]
+    rows = run_study(study, tmp_path, engine=Here()).iter_replications()
+    forks = [row["agreement"] == "violated" for row in rows]
+    assert forks == [False, False, False, True, True, True, False]
+    assert [predict_cell(cell) for cell in cells] == forks
