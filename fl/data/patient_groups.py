@@ -106,11 +106,13 @@ def find_repeated_rows(dataset: Dataset) -> Rows:
         return dataset.originals
     count = len(dataset)
     first_equal = np.arange(count, dtype=np.int64)
-    # Equal rows have equal sums. Only those whose sum another row has are compared in full.
-    _, of_sums, counts = np.unique(_hash_rows(dataset), return_inverse=True, return_counts=True)
-    suspect = np.flatnonzero(counts[of_sums] > 1)
-    if not len(suspect):
+    # Equal rows have equal hashes. Only those whose hash another row has are compared in full.
+    hashes = _hash_rows(dataset)
+    repeat_share = (np.diff(np.sort(hashes)) == 0).sum() / max(1, count)
+    if not 0 < repeat_share <= 2 * REPEATS_MAX:  # collisions cannot explain so many
         return first_equal
+    _, of_hashes, counts = np.unique(hashes, return_inverse=True, return_counts=True)
+    suspect = np.flatnonzero(counts[of_hashes] > 1)
     sites = np.zeros(count, np.int64) if dataset.sites is None else dataset.sites
     parts = (dataset.measurements[suspect], dataset.labels[suspect, None], sites[suspect, None])
     cells = np.hstack([np.ascontiguousarray(part).view(np.uint8) for part in parts])
@@ -125,23 +127,26 @@ def find_repeated_rows(dataset: Dataset) -> Rows:
 
 
 def _hash_rows(dataset: Dataset) -> npt.NDArray[np.uint64]:
-    """Return a hash of each row, uint64[n]: the sum of its raw words with fixed random weights."""
+    """Return a hash of each row with its class and site, uint64[n]: a randomly weighted sum."""
     rows = dataset.measurements
-    words = np.dtype(f"u{rows.dtype.itemsize}")
     rng = np.random.default_rng(0)
     weights = rng.integers(0, 2**64, rows.shape[1], dtype=np.uint64)
-    blocks = [
-        np.ascontiguousarray(rows[block]).view(words).astype(np.uint64) @ weights
-        for block in row_blocks(len(rows), 8 * rows.shape[1])
-    ]
-    return np.concatenate(blocks)
+    hashes = np.zeros(len(rows), np.uint64)
+    for block in row_blocks(len(rows), 8 * rows.shape[1]):
+        words = rows[block].view(f"u{rows.dtype.itemsize}").astype(np.uint64)
+        words ^= words >> 32  # a whole number has only high bits, which a product would lose
+        hashes[block] = np.einsum("rc,c->r", words, weights)
+    for codes in (dataset.labels, dataset.sites):
+        if codes is not None:
+            hashes += codes.astype(np.uint64) * rng.integers(2**64, dtype=np.uint64)
+    return hashes
 
 
 def repeat_count(dataset: Dataset) -> int:
     """Return how many rows duplicate an earlier row, and are therefore kept in the same set."""
     if dataset.patients is not None and dataset.originals is None:
         return 0
-    return len(dataset) - len(np.unique(find_repeated_rows(dataset)))
+    return len(dataset) - int(np.count_nonzero(np.bincount(find_repeated_rows(dataset))))
 
 
 def rows_of(units: PatientGroups, chosen: Rows) -> Rows:

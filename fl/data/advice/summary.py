@@ -24,10 +24,10 @@ class SetSummary:
 
 def summarise_set(dataset: Dataset, rows: Rows) -> SetSummary:
     """Count what is in a set."""
-    patients = rows if dataset.patients is None else dataset.patients[rows]
+    patients = rows if dataset.patients is None else np.unique(dataset.patients[rows])
     counts = np.bincount(dataset.labels[rows], minlength=len(dataset.class_names))
     missing = int(dataset.gaps(rows).sum())
-    return SetSummary(len(rows), len(np.unique(patients)), tuple(counts.tolist()), missing)
+    return SetSummary(len(rows), len(patients), tuple(counts.tolist()), missing)
 
 
 def missing_by_column(dataset: Dataset, rows: Rows) -> dict[str, int]:

@@ -78,7 +78,7 @@ def _find_conversion(name: str, by_site: Mapping[str, Measurements]) -> Finding 
     """Test whether the widest gap between the sites' medians is that of a known conversion."""
     sizes = {site: np.abs(values[values != 0]) for site, values in by_site.items()}
     medians = {
-        site: float(np.median(values))
+        site: find_median(values)
         for site, values in sizes.items()
         if len(values) >= SITE_ROWS_MIN and np.ptp(values)
     }
@@ -123,6 +123,9 @@ def _list_factors(name: str) -> list[float]:
 
 
 def _find_other_size(name: str, by_site: Mapping[str, Measurements]) -> Finding | None:
+    typical = [find_median(np.abs(values)) for values in by_site.values() if len(values)]
+    if all(2 * max(typical) < UNIT_FACTOR * median for median in typical if median):
+        return None  # far from the limit, as in nearly all columns
     # Around zero, a mere shift changes the size by any factor. A unit changes the spread too.
     is_signed = any((values < 0).any() for values in by_site.values())
     sizes = {}
@@ -170,6 +173,12 @@ def describe_odd_site(medians: Mapping[str, float], low_site: str, high_site: st
     usual = median_low(medians.values())
     is_high = medians[high_site] / usual >= usual / medians[low_site]
     return f"has an unusual size at {high_site if is_high else low_site}: another unit?"
+
+
+def find_median(values: Measurements) -> float:
+    """Return `np.median` by sorting, which is several times as fast if values repeat."""
+    ordered = np.sort(values, axis=None)
+    return float(ordered[(len(ordered) - 1) // 2] + ordered[len(ordered) // 2]) / 2
 
 
 def _measure_size(values: Measurements) -> _Size:

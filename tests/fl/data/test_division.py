@@ -22,6 +22,7 @@ from tclearn.fl.data import (
     divide,
 )
 from tclearn.fl.data.dataset import FOR_T, FREE
+from tclearn.fl.data.patient_groups import find_repeated_rows
 from tclearn.fl.data.splits import count_site_patients
 from tclearn.fl.errors import DataError, LeakError, SpecError, SplitError
 
@@ -196,3 +197,17 @@ def test_a_site_with_many_test_rows_is_counted_as_it_is_drawn() -> None:
 
     stored = replace(dataset, counts_g_outside_t=False)
     assert count_site_patients(stored, FRACTIONS) == {"north": 80, "south": 0}
+
+
+@pytest.mark.parametrize("order", "CF")
+@pytest.mark.parametrize("level_count", [3, 6, 9, 30])
+def test_repeated_rows_are_those_that_a_dictionary_finds(level_count, order):
+    rng = np.random.default_rng(level_count)
+    values = np.asarray(rng.integers(level_count, size=(300, 3)), np.float64, order)
+    values[values == 2] = np.nan
+    labels, sites = rng.integers(2, size=(2, 300))
+    dataset = Dataset("d", values, labels, "abc", ("0", "1"), sites=sites, site_names=("x", "y"))
+    keys = [repr(row) for row in np.column_stack([values, labels, sites]).tolist()]
+    are_common = sum(keys.count(key) > 1 for key in keys) > 30
+    expected = range(300) if are_common else map(keys.index, keys)
+    assert find_repeated_rows(dataset).tolist() == [*expected]
