@@ -114,19 +114,22 @@ def put(
     has_dots: Callable[[YamlPath], bool] = _no_dots,
     *,
     author: str | None = None,
+    merges: bool = True,
 ) -> None:
     """Set a value at a dotted key, and spell it out. Missing sections start from their defaults.
 
     Args:
         has_dots: Whether the keys of the mapping at a path are dotted paths, as in a sweep.
         author: What notes call the change; by default its place.
+        merges: False to let any mapping replace its section.
 
     Raises:
         ScenarioError: The path cannot be set.
     """
     setter = Setter(document, grammar, place, has_dots)
+    set_value = setter.set if merges and not document.has_earlier_axes else setter.replace
     for full_key, part in expand_setting(key, value).items():
-        setter.set(full_key.split(".", DEPTH_MAX), part, author or str(place))
+        set_value(full_key.split(".", DEPTH_MAX), part, author or str(place))
     # The next change may concern a part of this value.
     spell_out(document, grammar, only=find_root(key))
     if document.has_earlier_axes:
@@ -157,13 +160,17 @@ class Setter:
         # All keys are marked as overrides first, so that setting one cannot discard another.
         self._document.overrides.update(dict.fromkeys(edits, self._place))
         for key, part in edits.items():
-            self._replace(*self._walk([*map(str, key)]), part, author)
+            self.replace([*map(str, key)], part, author)
+
+    def replace(self, steps: Sequence[str], value: Tree, author: str) -> None:
+        """Like `set`, but a mapping takes the place of its section."""
+        self._replace(*self._walk(steps), value, author)
 
     def _list_edits(
         self, container: Tree, path: YamlPath, step: str, value: Tree
     ) -> dict[YamlPath, Tree]:
         """The parts of a mapping that is merged, by their paths; empty if it replaces the value."""
-        if not isinstance(value, dict) or self._document.has_earlier_axes:
+        if not isinstance(value, dict):
             return {}
         if self._has_dots(path) or self._has_dots((*path, step)):
             return {}  # axes and labels have an order, as the entries of a list do
