@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.config.errors import ScenarioError
+from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.loading.scenario import (
     announce_notes,
     check,
@@ -56,6 +57,22 @@ def test_a_recall_under_privacy_needs_a_written_fraction():
     with pytest.raises(ScenarioError, match=r"recall: .*data\.local_fraction.*'privacy'"):
         parse(PRIVATE + "recall: {}", "s.yaml")
     assert parse(PRIVATE + "recall: {}\ndata: {local_fraction: 25 %}", "s.yaml").recall
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "fraction_ppm"),
+    [
+        (PLAIN, [], 250_000),
+        (PLAIN, ["privacy.epsilon=3"], 0),
+        (PRIVATE, [], 0),
+        (PRIVATE, ["data.local_fraction=25 %"], 250_000),
+        (PRIVATE + "recall: {}\n", [], 250_000),
+    ],
+)
+def test_a_file_of_an_earlier_release_does_not_pin_its_default(text, settings, fraction_ppm):
+    stored = resolved_yaml(parse(text + "data: {local_fraction: 25 %}", "s.yaml"))
+    old = stored.replace(f"semantics: {CURRENT_SEMANTICS.number}", "semantics: 13")
+    assert parse(old, "old.yaml", overrides=settings).data.local_fraction_ppm == fraction_ppm
 
 
 @pytest.mark.parametrize(("tolerance", "note_count"), [("auto", 0), ("5 %", 1)])

@@ -9,6 +9,7 @@ from ..mistakes import Path
 from ..networks.network import IDEAL_NETWORK
 from ..schema.fields import AUTO
 from ..schema.timeouts import LEAST_LENGTHS
+from ..user_code.plugin_refs import is_plugin
 from .document import Document, find
 
 _STORED_KEYS: Final[Mapping[Path, set[str]]] = {
@@ -85,6 +86,8 @@ def adopt_current_rules(document: Document, root: Path = ()) -> None:
         sentence = f"expected {current}, found {number}; remove it: {name_last_version(number)}"
         raise document.refuse((*root, *_SEMANTICS), sentence)
     convert_earlier_scenario(document, tree, assigned)
+    if number < _FIRST_WITH_AUTO_SECRETS and not root:  # a study publishes no local scores
+        _unpin_local_fraction(tree, assigned)
 
 
 def convert_earlier_scenario(
@@ -118,3 +121,13 @@ def name_last_version(number: int | None) -> str:
 def _unpin_secrets(tree: dict[str, Any], stored_default: str, assigned: Collection[Path]) -> None:
     if tree.get("secrets") == stored_default and ("secrets",) not in assigned:
         tree["secrets"] = AUTO
+
+
+def _unpin_local_fraction(tree: dict[str, Any], assigned: Collection[Path]) -> None:
+    """Let the earlier default follow `privacy`, unless `recall` or a custom check needs it."""
+    path, checks = ("data", "local_fraction"), find(tree, ("validation", "checks"))
+    has_own_check = isinstance(checks, list) and any(is_plugin(str(name)) for name in checks)
+    is_needed = has_own_check or isinstance(tree.get("recall"), dict)
+    is_assigned = path in assigned or ("data",) in assigned
+    if find(tree, path) == "25 %" and not is_needed and not is_assigned:
+        tree["data"]["local_fraction"] = AUTO
