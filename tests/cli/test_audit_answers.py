@@ -9,7 +9,7 @@ import tclearn as api
 from tclearn.ledger.audit.coverage import NOT_CONFIRMED, NOT_JUDGED, NOT_REPLAYED
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.storage.segments import read_records
-from tclearn.reports.audit.answers import _SIGNED, list_answers
+from tclearn.reports.audit.answers import _SIGNED, list_sentences
 from tests.support.places import ROOT
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
@@ -45,7 +45,7 @@ def test_long_limits_are_wrapped_in_a_pipe(run):
 def test_a_cheater_without_accepted_updates_is_not_in_the_model(run):
     report = api.audit(run)
     report = replace(report, model=replace(report.model, authors=frozenset("abc")))
-    assert f"no update by {CHEATER}" in list(list_answers(report))[-1]
+    assert f"no update by {CHEATER}" in list(list_sentences(report))[-1]
 
 
 def test_every_misconduct_has_its_words():
@@ -85,7 +85,7 @@ def test_a_fork_has_no_final_model():
 
 def test_without_signatures_nobody_is_cleared(run):
     report = api.audit(run, level="L1")
-    (answer,) = list_answers(report)
+    (answer,) = list_sentences(report)
     assert (report.model, "signed" in answer) == (None, False)
 
 

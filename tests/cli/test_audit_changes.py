@@ -12,7 +12,7 @@ from tclearn.crypto.digest import sha256
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
 from tclearn.ledger.audit.changes import HEIGHTS_MAX
 from tclearn.ledger.storage.blobs import BlobStore, encrypt_store
-from tclearn.reports.audit.answers import list_answers
+from tclearn.reports.audit.answers import list_sentences
 from tclearn.reports.audit.grid import tabulate_copies
 from tests.corpus import attacks
 from tests.corpus.attacks import H2, H3, H4, edited, put_blob, resealed, rewritten, staged, whole
@@ -49,7 +49,7 @@ def replace_copy(scene, name, blocks):
 
 
 def say(report):
-    return " ".join(list_answers(report))
+    return " ".join(list_sentences(report))
 
 
 def draw(report):
@@ -65,7 +65,7 @@ def count_signed(change):
 def test_a_flipped_vote_is_shown_beside_the_signed_one(scene):
     forge_verdict(scene)
     report = audit_run(scene.run)
-    _, claim, original, consequence, *_ = list_answers(report)
+    _, claim, original, consequence, *_ = list_sentences(report)
     assert "h2 rejected the proposal" in claim
     assert original.startswith("3 other replicas hold its signed acceptance")
     assert (
@@ -161,7 +161,7 @@ def test_a_swapped_model_is_recognised(scene):
     put_blob(scene.run, model_bytes(2), sha256(model_bytes(1)))
     report = audit_run(scene.run)
     swap = "The model file of block 1 now holds the rejected model of block 2."
-    assert (next(list_answers(report)), draw(report)["model files"]) == (swap, " ✕  ")
+    assert (next(list_sentences(report)), draw(report)["model files"]) == (swap, " ✕  ")
 
 
 def test_an_encrypted_model_is_not_guessed(scene):

@@ -108,7 +108,7 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     folder = tmp_path / result["directory"]
     check_breaks(result, folder)
     page = (tmp_path / result["page"]).read_text()
-    assert page.index("Ledger tolerates") < page.index('data-chart="attacks"')
+    assert page.index("The ledger tolerates") < page.index('data-chart="attacks"')
     assert page.index('data-chart="attacks"') < page.index("</header>")
     assert 'data-chart="threshold"' in page
     assert "one third" in (tmp_path / result["picture"]).read_text()

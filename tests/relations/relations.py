@@ -21,11 +21,11 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, Silence
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.audit import audit_run
+from tclearn.ledger.audit.causes import is_only_misconduct
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.reports.chain.blocks import read_replica
 from tclearn.reports.chain.branches import read_tree
-from tclearn.reports.console.run_answers import describe_attack, describe_ledger
-from tclearn.reports.run.key_numbers import list_ledger_numbers
+from tclearn.reports.run.answers import describe_attack, describe_ledger
 from tclearn.reports.run.poisoning import name_or_count
 from tclearn.reports.run_charts import _current_scores
 from tclearn.simulation.adversaries.fault_model import down_hospitals, mixes_time_and_rounds
@@ -307,18 +307,16 @@ def story(played):
     lines = [*describe_ledger(run, ending), *describe_attack(run, ending)]
     terminal = " ".join(plain(lines).split())
     tree = read_tree(run.path, read_replica(run.reference), audit)
-    page = {number.label: number.value for number in list_ledger_numbers(tree, audit, audited)}
     convicted = audit.convicted
     names = name_or_count(convicted, "hospital") if convicted else ""
     yield "convicted in the terminal", f"convicts {names}" in terminal, bool(convicted)
-    yield "convicted on the page", int(page.get("Hospitals convicted", 0)), len(convicted)
     is_forked = terminal.startswith("forked") or "second certified branch" in terminal
-    yield "fork", is_forked, page["Ledger"] == "forked"
+    yield "fork", is_forked, bool(tree.forked and tree.split_heights)
     if is_forked or ending.ledger is LedgerStatus.UNKNOWN:
         return
 
-    yield "halt", "ledger halted" in terminal, page["Ledger"] == "halted"
-    yield "untouched", page["Ledger"] == "invalid", False
+    yield "halt", "ledger halted" in terminal, audited.ledger is LedgerStatus.HALTED
+    yield "untouched", audit.judgement.value == "INVALID" and not is_only_misconduct(audit), False
     accounts = outcome.accounts.hospitals
     ended = {row.instance for row in outcome.instances if row.ended}
     is_complete = any(not accounts[name].byzantine for name in ended)

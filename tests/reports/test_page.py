@@ -152,14 +152,14 @@ def test_no_control_of_any_page_sends_a_request(
 def test_the_first_screen_tells_the_story_the_verdict_and_the_convicted(page: Opened) -> None:
     header = page.page.locator("header")
     event = "hospital-3 poisoned round 3; the update was rejected"
-    assert f"Simulation*: {event};" in header.inner_text()
+    assert event in header.locator(".answers").inner_text()
     assert header.inner_text().lower().count("not audited") == 1
     assert (
         header.locator(".verdict strong").inner_text()
         == "Audit: VALID · Simulation: 7 of 7 invariants held"
     )
-    assert header.locator("h1 + .numbers dt").nth(2).inner_text() == "Test accuracy*"
-    assert header.locator(".numbers .value").all_inner_texts()[:2] == ["valid", "3 of 4"]
+    assert {"ledger*", "attack*", "model*"} <= {*header.locator(".answers dt").all_inner_texts()}
+    assert "3 accepted, 1 rejected" in header.locator(".answers dd").first.inner_text()
     assert header.locator(".votes th:has(small) span").all_inner_texts() == ["hospital-3"]
     assert page.page.locator("nav ul").evaluate("(list) => list.scrollWidth <= list.clientWidth")
     assert header.locator(".link span").all_inner_texts() == list("◆✓✓✕✓■")

@@ -32,6 +32,7 @@ from tclearn.studies.threshold.result import (
     ScoreDrop,
     Tolerance,
 )
+from tests.support.reporting import read_answers
 
 pytestmark = pytest.mark.slow
 
@@ -265,8 +266,7 @@ def test_only_a_serious_harm_changes_the_headline_and_the_colour(fields, clause,
     assert words in " ".join(lines.split())
     page = tolerance_page(tmp_path)
     assert (page.verdict.state == "good") == (not clause)
-    assert (page.numbers[-1].role == "rejected") == bool(clause)
-    assert (page.numbers[-1].value == "not tested") == (words == "not tested")
+    assert words in " ".join(read_answers(page.answers).values())
 
 
 @pytest.mark.parametrize(
@@ -329,7 +329,7 @@ def test_the_summary_and_the_headline_of_the_page_say_how_they_fail(verbose, tmp
     halt = Tolerance(**HOLDS, note=SCP_STALL)
     result = store_result(tmp_path, scores, model=Tolerance(tolerated=0, breaks=1), halt=halt)
     summary = " ".join(plain(tolerance_parts(result, verbose=verbose)).split())
-    for text in summary, tolerance_page(tmp_path).verdict.reason:
+    for text in summary, " ".join(read_answers(tolerance_page(tmp_path).answers).values()):
         for words in "blocked", "0 of 15 rounds", "14 without", "untrained", SCP_STALL:
             assert words in text
 

@@ -22,8 +22,8 @@ from tclearn.config.user_code.permission import code_allowed
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.storage.segments import read_records
 from tclearn.loading.scenario import load
-from tclearn.reports.console.run_answers import describe_ledger
 from tclearn.reports.run.advice import advise
+from tclearn.reports.run.answers import describe_ledger
 from tclearn.simulation.coalition.monitor import vetoes
 from tclearn.simulation.coalition.monitor.run_monitor import RunMonitor
 from tclearn.simulation.coalition.monitor.stall import StallDetector

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import tclearn
+from tclearn.formatting.parts import strip_styles
 
 Axes = list[tuple[str, list[Any]]]
 HOSTILE = "</script><script>window.hacked=1</script><img src=x onerror=window.hacked=1>%{x}$x$"
@@ -172,3 +173,11 @@ def make_study(folder: Path, results: dict[str, Any]) -> Path:
     (study / "study.json").write_text(json.dumps(summary), "utf-8")
     (study / "results.json").write_text(json.dumps(results), "utf-8")
     return study
+
+
+def read_answers(answers):
+    """The text of each label; the lines of one label are joined."""
+    texts = {}
+    for answer in answers:
+        texts.setdefault(answer.label, []).extend(map(strip_styles, answer.lines))
+    return {label: " ".join(lines) for label, lines in texts.items()}

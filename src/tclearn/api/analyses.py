@@ -23,7 +23,7 @@ from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.ledger.audit import AuditReport
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.unpacked import Unpacked, packed_path
-from tclearn.reports.audit.answers import list_answers
+from tclearn.reports.audit.answers import list_sentences
 from tclearn.reports.audit.verdict import state_verdict
 from tclearn.reports.console.compare import comparison_output
 from tclearn.reports.console.pack import pack_output
@@ -58,7 +58,7 @@ class PrintedAudit(Displayable, AuditReport):
         rows += [("incomplete", each) for each in self.incomplete_because]
         rows += [("not ruled out", each) for each in self.limits]
         title = bold(f"Audit, level {self.level.name}: {state_verdict(self)}")
-        return [title, *list_answers(self), Facts(rows)]
+        return [title, *list_sentences(self), Facts(rows)]
 
 
 class PrintedReplay(Displayable, Replay):

@@ -28,6 +28,7 @@ from tclearn.simulation.runs.writing.measuring import write_results
 from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import resume, run_with_copy
 from tests.support.program import called
+from tests.support.reporting import read_answers
 
 pytestmark = pytest.mark.slow
 
@@ -163,8 +164,8 @@ def unmarked_parts(run):
     page = run_page(tclearn.load_run(run))
     return (
         page.title,
-        [number for number in page.numbers if not number.is_stated],
-        "" if page.has_stated_opening else page.story,
+        [answer for answer in page.answers if not answer.is_stated],
+        page.story,
         page.verdict.words.partition("·")[0],
         [repr(each.parts) for each in page.sections if not each.is_stated],
         [each.command for each in page.sections],
@@ -464,10 +465,11 @@ def test_a_page_marks_stated_values_where_they_stand(run):
     )
     assert unmarked_parts(run) == shown
     page = run_page(tclearn.load_run(run))
-    stated = [number.value for number in page.numbers if number.is_stated]
-    assert stated == ["99.9 %", "+9.0 points"]
-    assert page.story.startswith("hospital-4 poisoned round 1; the update was left out;")
-    assert f"*: </strong>{page.story}" in render(page)
+    answers = read_answers(page.answers)
+    assert answers["model"].startswith("99.9 %")
+    assert "+9.0 points" in answers["gain"]
+    assert answers["attack"].startswith("hospital-4 poisoned round 1; the update was left out")
+    assert "<dt>attack*</dt>" in render(page)
     checked, marked = (
         render(page).partition("<footer>")[2].partition("</footer>")[0].split(NOT_AUDITED)
     )

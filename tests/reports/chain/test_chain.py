@@ -7,24 +7,19 @@ from playwright.sync_api import expect
 
 import tclearn
 from tclearn.ledger.audit import audit_run
-from tclearn.ledger.audit.finding import Damage
 from tclearn.reports.chain.blocks import read_replica
 from tclearn.reports.chain.branches import read_tree
 from tclearn.reports.chain.explorer import draw_explorer
 from tclearn.reports.chain.picture import draw_chain
 from tclearn.reports.page.document import render
 from tclearn.reports.run import sequence_part as slots
-from tclearn.reports.run.key_numbers import list_ledger_numbers, list_model_numbers
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.shared_report import shared_page
 from tclearn.reports.run_charts import judgement_charts
 from tests.support.browser import chromium, opened
-from tests.support.reporting import HOSTILE
+from tests.support.reporting import HOSTILE, read_answers
 
 pytestmark = pytest.mark.slow
-
-FORK = ["forked", "1"]
-"""The state of the ledger, and the number of convicted hospitals."""
 
 
 @pytest.fixture(scope="module")
@@ -50,7 +45,7 @@ def browser():
 def test_a_reader_sees_the_fork_and_explores_its_blocks(browser, file, width):
     with opened(browser, file, viewport={"width": width, "height": 720}) as window:
         page = window.page
-        assert page.locator(".numbers .value").all_inner_texts() == FORK
+        expect(page.locator("header .answers")).to_contain_text("forked at block 1")
         assert page.locator(".side").all_text_contents() == [
             "Branch 1: held by hospital-1, hospital-2. hospital-5 signed both",
             "Branch 2: held by hospital-3, hospital-4. hospital-5 signed both",
@@ -132,7 +127,7 @@ def test_a_page_has_the_requested_slots_and_as_many_notable_ones_as_fit(forked, 
 def test_a_shared_copy_shows_the_same_fork(forked, tmp_path):
     tclearn.share(forked.path, tmp_path / "copy")
     page = shared_page(tmp_path / "copy", "copy", lambda _: None)
-    assert [number.value for number in page.numbers] == FORK
+    assert "hospital-5 is convicted" in read_answers(page.answers)["hospitals"]
     assert draw_chain(page.picture).count("hospital-5 signed both") == 2
 
 
@@ -146,14 +141,6 @@ def test_nobody_is_marked_without_a_conviction(forked):
     assert len(tree.branches) == 2
     assert "<mark" not in draw_chain(tree)
     assert "convicted" not in draw_explorer(tree)
-    assert [number.value for number in list_ledger_numbers(tree, audit)] == ["invalid"]
-
-
-def test_the_page_of_a_run_names_a_damaged_replica_apart_from_the_convicted(forked):
-    audit = replace(audit_run(forked.path), damaged=(Damage("hospital-1", 2),))
-    ledger, convicted = list_ledger_numbers(None, audit)
-    assert "hospital-1" in ledger.note
-    assert "not for the damage" in convicted.note
 
 
 def test_names_of_replicas_stay_text(forked):
@@ -167,7 +154,6 @@ def test_names_of_replicas_stay_text(forked):
 
 def test_a_round_without_a_candidate_is_no_refused_model(forked, file):
     assert "block 3: empty" in file.read_text("utf-8")
-    assert "refused" not in repr([*list_model_numbers(forked.facts)])
 
 
 def test_an_empty_block_has_no_mark_of_a_rejection(forked):

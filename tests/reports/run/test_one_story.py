@@ -16,6 +16,7 @@ from tclearn.analysis.ending.tables import read_tables
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.reports.answers import show_answers
 from tclearn.reports.chain import votes
 from tclearn.reports.chain.picture import draw_chain
 from tclearn.reports.console.run import run_output
@@ -26,6 +27,7 @@ from tclearn.reports.run.principles import principles
 from tclearn.reports.run.report import run_page
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
+from tests.support.reporting import read_answers
 from tests.support.systems import needs_fifos
 
 pytestmark = pytest.mark.slow
@@ -82,10 +84,6 @@ def get_run(tmp_path_factory):
 
 def read_terminal(run):
     return " ".join(plain(run_output(run, "").parts).split())
-
-
-def read_numbers(page):
-    return {number.label: (number.value, number.note) for number in page.numbers}
 
 
 def read_votes(tree, *annotations):
@@ -147,12 +145,19 @@ def test_a_violation_that_names_no_slot_is_drawn_by_its_time(get_run, tmp_path):
     assert [each.slot for each in diagrams if "violation of containment" in each.title] == [2]
 
 
+@pytest.mark.parametrize("name", ["halt", "fork", "weak"])
+def test_the_page_opens_with_the_answers_of_the_terminal_and_marks_them(get_run, name):
+    run = get_run(name)
+    answers = run_page(run).answers
+    assert {"ledger", "attack", "model"} <= {answer.label for answer in answers}
+    assert all(answer.is_stated for answer in answers)
+    assert " ".join(plain(show_answers(answers)).split()) in read_terminal(run)
+
+
 def test_a_halt_counts_the_planned_rounds_and_names_the_missing(get_run):
     run = get_run("halt")
     page = run_page(run)
-    assert read_numbers(page)["Ledger"][0] == "halted"
-    assert read_numbers(page)["Rounds accepted"] == ("2 of 10", "8 rounds not completed")
-    for text in read_terminal(run), page.story:
+    for text in read_terminal(run), read_answers(page.answers)["ledger"]:
         assert "halted after 2 of 10 rounds" in text
         assert "3 of 4" in text
 
@@ -182,7 +187,7 @@ def test_a_block_that_is_missing_from_the_files_is_not_called_undecided(get_run)
 def test_a_ledger_that_a_quorum_finished_is_not_called_halted(get_run):
     run = get_run("minority")
     comparison = " ".join(repr(compare(run, get_run("weak"))).split())
-    for text in read_terminal(run), run_page(run).story, comparison:
+    for text in read_terminal(run), read_answers(run_page(run).answers)["ledger"], comparison:
         assert "left hospital-4 behind" in text
         assert "halted" not in text
     early = type(run)(run.path, run.summary, replace(run.facts, accounts=None))
@@ -196,7 +201,7 @@ def test_a_false_verdict_convicts_its_signer_and_leaves_the_ledger_intact(get_ru
     assert "no signed evidence" not in read_terminal(run)
 
     page = run_page(run)
-    assert read_numbers(page)["Ledger"][0] == "intact"
+    assert "ledger intact" in page.verdict.words
     assert "INVALID" not in page.verdict.words
     assert "INVALID" in page.verdict.label
     checks = {check.asks: check for each in principles(measure(run), None) for check in each.checks}
@@ -229,7 +234,11 @@ def test_accepted_poison_is_marked_and_stated_once_in_its_own_slot(get_run):
     page = run_page(run)
     assert re.findall(r'title="block (\d): accepted poison', draw_chain(page.picture)) == ["2"]
     assert [each.slot for each in collect_diagrams(page) if "containment" in each.title] == [2]
-    texts = page.story, page.verdict.reason, *(section.words for section in page.sections)
+    texts = (
+        *read_answers(page.answers).values(),
+        page.verdict.reason,
+        *(section.words for section in page.sections),
+    )
     assert " ".join(texts).count(run.facts.verdicts["containment"].reason) == 1
     assert re.search("poisoned by +hospital-2", tclearn("ledger", "show", run.path, "2").stdout)
 
@@ -238,7 +247,7 @@ def test_withdrawn_models_are_counted_and_the_line_returns_to_the_first_score(ge
     run = get_run("rollback")
     page = run_page(run)
     assert read_ending(run).rounds == RoundCounts(planned=2, decided=2, accepted=2, withdrawn=2)
-    assert read_numbers(page)["Rounds accepted"] == ("2 of 2", "2 withdrawn later")
+    assert "2 withdrawn later" in read_answers(page.answers)["ledger"]
     assert "2 withdrawn later" in read_terminal(run)
     assert "initial model remains" in read_terminal(run)
     points = re.findall(r">([\d.]+)</text>", draw_chain(page.picture))

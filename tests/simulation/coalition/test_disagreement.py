@@ -8,10 +8,11 @@ import pytest
 import tclearn
 from tclearn.analysis.ending.run_ending import LedgerStatus, read_ending
 from tclearn.ledger.audit import Judgement, audit_run
-from tclearn.reports.run.summary import summarise_run
+from tclearn.reports.run.answers import list_answers
 from tclearn.simulation.coalition.accounts import Disagreement
 from tclearn.simulation.coalition.monitor import decisions
 from tests.support.forge import Forge, start
+from tests.support.reporting import read_answers
 from tests.support.unlike_trust import any_of, core_with, store_run
 
 pytestmark = pytest.mark.slow
@@ -32,7 +33,7 @@ def test_equal_copies_are_no_fork(misled):
     )
     ending = read_ending(misled)
     assert ending.ledger is LedgerStatus.COMPLETE
-    assert "e was misled" in summarise_run(misled, ending)
+    assert "e was misled" in read_answers(list_answers(misled, ending))["ledger"]
     assert audit_run(misled.path).judgement is Judgement.VALID
 
 

@@ -9,8 +9,6 @@ from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.causes import is_intact, is_only_misconduct, list_causes
 from tclearn.ledger.codes import Cause
 
-NOT_FOR_DAMAGE: Final = "for signed misconduct, not for the damage"
-"""The note on the convicted hospitals of a run that also has a damaged replica."""
 _NAMES_MAX: Final = 5
 
 _CLAUSES: Final[Mapping[Cause, str]] = {

@@ -22,7 +22,7 @@ from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.storage.folder_names import unescape
 from tclearn.ledger.transparency.anchor import Anchor
 
-from ..audit.answers import list_answers
+from ..audit.answers import list_sentences
 from ..audit.copies import Detail
 from ..audit.report import (
     ReportPaths,
@@ -107,7 +107,7 @@ def _full_parts(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
 
 
 def _brief_parts(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
-    for answer in list_answers(report):
+    for answer in list_sentences(report):
         yield Paragraph(answer, "  " if isinstance(answer, Detail) else "")
     if report.recorded or report.evidence:
         yield "--verbose shows how anybody can verify the evidence."

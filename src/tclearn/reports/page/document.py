@@ -9,15 +9,16 @@ not audited. The footer (`Page.repeat`) lists the commands and versions that rep
 
 import json
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from hashlib import sha256
 from importlib.resources import files
 from typing import Any, Final
 
 from tclearn.formatting.markup import PAGE_BEGINNING, Markup, html, join, tag
-from tclearn.formatting.parts import Table
+from tclearn.formatting.parts import Table, Text, spans
 
+from ..answers import Answer
 from ..chain.annotations import UNAUDITED_SIGN
 from ..chain.branches import ChainTree
 from ..chain.explorer import draw_explorer
@@ -40,10 +41,8 @@ from ..sequence.viewer import draw_diagrams
 from .gallery import Gallery, draw_gallery
 from .parts import (
     NOT_AUDITED,
-    SIMULATION_LABEL,
     Absent,
     Choice,
-    KeyNumber,
     Labelled,
     Listing,
     Page,
@@ -169,34 +168,38 @@ def _header(page: Page) -> Markup:
         tag("p", page.kicker, class_="kicker"),
         tag("h1", page.title),
         verdict if page.opens_with_verdict else None,
-        tag("dl", *map(_key_number, page.numbers), class_="numbers") if page.numbers else None,
         opening,
         tag("dl", *facts, class_="facts") if page.facts else None,
     )
 
 
 def _summary(page: Page) -> Markup:
-    source = tag("strong", SIMULATION_LABEL) if page.has_stated_opening else None
+    is_stated = any(answer.is_stated for answer in page.answers)
     return join(
-        tag("p", source, _typeset(page.story), class_="story") if page.story else None,
+        tag("p", _typeset(page.story), class_="story") if page.story else None,
         _answers(page.answers),
-        tag("p", _FOOTNOTE, class_="unaudited") if page.has_stated_opening else None,
+        tag("p", _FOOTNOTE, class_="unaudited") if is_stated else None,
     )
 
 
-def _answers(answers: Labelled) -> Markup:
-    return join(
-        *(tag("p", tag("strong", f"{label}. "), _typeset(words)) for label, words in answers)
-    )
+def _answers(answers: Sequence[Answer]) -> Markup | None:
+    rows = [
+        join(
+            tag("dt", answer.label, UNAUDITED_SIGN if answer.is_stated else None),
+            tag("dd", *map(_line, answer.lines)),
+        )
+        for answer in answers
+        if answer.lines
+    ]
+    return tag("dl", *rows, class_="answers") if rows else None
 
 
-def _key_number(number: KeyNumber) -> Markup:
-    return tag(
-        "div",
-        tag("dt", number.label, UNAUDITED_SIGN if number.is_stated else None),
-        tag("dd", _typeset(number.value), class_=f"value role-{number.role or 'text'}"),
-        tag("dd", _typeset(number.note)) if number.note else None,
+def _line(text: Text) -> Markup:
+    pieces = (
+        tag("span", _typeset(span.text), class_=f"role-{span.role}" if span.role else None)
+        for span in spans(text)
     )
+    return tag("p", *pieces)
 
 
 def _quotation(words: str) -> Markup:

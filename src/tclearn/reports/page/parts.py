@@ -1,12 +1,13 @@
 """The content of an HTML report: a headline, then sections of charts, tables and diagrams."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
-from tclearn.formatting.parts import Role, Table
+from tclearn.formatting.parts import Table
 
-from ..chain.annotations import NO_ANNOTATIONS, UNAUDITED_SIGN, Annotations
+from ..answers import Answer
+from ..chain.annotations import NO_ANNOTATIONS, Annotations
 from ..chain.branches import ChainTree
 from ..charts.chart import Chart
 from ..sequence.diagram import Diagram, Diagrams
@@ -16,8 +17,6 @@ from .trust_player import TrustPart
 Labelled: TypeAlias = tuple[tuple[str, str], ...]
 """Pairs of a label and a value."""
 
-SIMULATION_LABEL: Final = f"Simulation{UNAUDITED_SIGN}: "
-"""The prefix of an opening paragraph whose content the audit has not checked."""
 NOT_AUDITED: Final = "not audited"
 """The badge of a section whose values the audit of a page has not checked."""
 
@@ -35,21 +34,6 @@ class Verdict:
     """The explanation of the headline; each line is a paragraph."""
     label: str = ""
     """The fixed words that ``--json`` gives to programs, if they differ from `words`."""
-
-
-@dataclass(frozen=True, slots=True)
-class KeyNumber:
-    """One of the labelled results with which a page opens."""
-
-    label: str
-    value: str
-    """A number with its unit, or a word or two; it is set in large type."""
-    note: str = ""
-    """The small line below the value, such as its interval."""
-    role: Role | None = None
-    """The colour of a value that is good or bad news."""
-    is_stated: bool = False
-    """Whether the number is unaudited, so that it gets an asterisk."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,8 +91,8 @@ class PageSection:
     """Whether the section has values that no ledger holds, and is marked as not audited."""
     is_folded: bool = False
     """Whether the section is collapsed to its title until the reader opens it."""
-    answers: Labelled = ()
-    """Labelled paragraphs that stand before the introduction."""
+    answers: Sequence[Answer] = ()
+    """The answers that stand before the introduction."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -121,10 +105,8 @@ class Page:
     """The main heading, which names the subject of the report."""
     story: str = ""
     """A summary of up to three sentences."""
-    answers: Labelled = ()
-    """Labelled paragraphs, for a summary that answers several questions."""
-    has_stated_opening: bool = False
-    """Whether the audit has not checked the summary; a footnote then explains the asterisks."""
+    answers: Sequence[Answer] = ()
+    """The labelled answers with which the page opens."""
     description: str = ""
     """The paragraph under the summary, such as the description of a study."""
     verdict: Verdict | None
@@ -148,10 +130,8 @@ class Page:
     result."""
     stated_repeat: Labelled = ()
     """Further rows like those of `repeat`, which are marked as not audited."""
-    numbers: tuple[KeyNumber, ...] = ()
-    """The main results, which stand directly below the title."""
     opens_with_verdict: bool = False
-    """Whether the verdict stands even above the numbers, because it overrules them."""
+    """Whether the verdict stands above the summary, because it overrules that."""
     has_scripts: bool = True
     """Whether the page may have scripts; one with only text and plain tables needs none."""
 

@@ -100,10 +100,10 @@ def describe_convictions(run: RunResult, ending: RunEnding) -> Iterator[str]:
     """Yield a clause on the convicted hospitals, and say why other attackers are not."""
     if ending.convicted:
         yield f"signed evidence convicts {name_or_count(ending.convicted, 'hospital')}"
-    yield from explain_unconvicted(run, ending)
+    yield from _explain_unconvicted(run, ending)
 
 
-def explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
+def _explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
     """Yield clauses that say why some attackers are not convicted."""
     if owners := _find_impersonated(run):
         yield f"a thief signed poison with the key of {name_or_count(sorted(owners), 'hospital')}"

@@ -8,8 +8,8 @@ from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
-from tclearn.formatting.humanize import join_names, percent_of_one, plural
-from tclearn.formatting.parts import Role, Table
+from tclearn.formatting.humanize import join_names, plural
+from tclearn.formatting.parts import Table
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.reference import choose_reference
@@ -18,7 +18,6 @@ from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.files import read_input
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import load_run
-from tclearn.simulation.runs.stored.sentences import warns_of_endless_delay
 from tclearn.studies.storage.store import THRESHOLD_FILE
 from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance, ToleranceFacts
 from tclearn.studies.wording.captions import capitalise
@@ -30,20 +29,16 @@ from ..charts.address_space import explain_address_limit
 from ..charts.chart import GridCell, GridChart, GridPanel, LineChart
 from ..drawing import PAPER_PX, svg
 from ..page.document import render
-from ..page.parts import Absent, KeyNumber, Listing, Page, PageSection, Part, Verdict
+from ..page.parts import Absent, Listing, Page, PageSection, Part, Verdict
 from ..run.ledger_part import ledger_section
 from ..run.sequence_part import draw_slots, link_slots
 from .answer import (
-    explain_doubt,
-    find_weakest_of_ledger,
-    is_ledger_settled,
     state_answer,
-    word_margin,
-    word_tolerated,
 )
 from .curve import chart_scores
-from .harms import VICTIMS, state_harms
-from .model import describe_mechanism, explain_unmeasured, list_plans, name_metric
+from .harms import state_harms
+from .model import explain_unmeasured, list_plans
+from .summary import list_answers
 from .text import (
     COLUMN_MEANINGS,
     PAGE_FILE,
@@ -139,8 +134,7 @@ def tolerance_page(folder: Path) -> Page:
     return Page(
         kicker="tclearn · thresholds of a scenario",
         title=facts.scenario + ("" if facts.extent == "complete" else " (provisional)"),
-        numbers=tuple(_list_numbers(facts)),
-        description=" ".join(f"Note: {note}." for note in facts.notes),
+        answers=list_answers(facts),
         verdict=replace(_verdict(facts), label=_label_measurement(facts)),
         sections=(
             PageSection("thresholds", "Thresholds", words, overview),
@@ -156,6 +150,7 @@ def tolerance_page(folder: Path) -> Page:
         ),
         repeat=(("seed", str(facts.seed)),),
         picture=curve or grid,
+        opens_with_verdict=True,
     )
 
 
@@ -232,35 +227,6 @@ def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
     yield replace(ledger_section(run, link_slots(tree, section)), is_folded=True)
 
 
-def _list_numbers(facts: ToleranceFacts) -> Iterator[KeyNumber]:
-    """What the ledger and the model tolerate, the honest score, and the harms that remain."""
-    rows = facts.thresholds
-    scores = facts.scores
-    for subject, row, is_settled in (
-        ("Ledger", find_weakest_of_ledger(rows), is_ledger_settled(rows)),
-        (capitalise(name_metric(scores)), rows["model"], rows["model"].certainty.is_settled),
-    ):
-        verb = "tolerates" if is_settled else "may tolerate"
-        note = f"of {plural(row.member_count or facts.hospitals, 'hospital')} as attackers"
-        yield KeyNumber(f"{subject} {verb}", word_tolerated(row), note)
-
-    if scores is None or scores.honest is None:
-        return
-    limit = f"without attackers; a drop of up to {word_margin(scores)} is tolerated"
-    yield KeyNumber(f"Test {name_metric(scores)}", percent_of_one(scores.honest), limit)
-
-    for harm in scores.aimed:
-        label = f"{capitalise(harm.kind)} attack"
-        victims = VICTIMS[harm.kind].format(harm.label)
-        attackers = plural(len(harm.hospitals), "attacker")
-        note = f"{victims} with {attackers}; {percent_of_one(harm.honest)} without"
-        if harm.finding in ("idle", "untested"):
-            yield KeyNumber(label, "not tested")
-        else:
-            role: Role | None = "rejected" if harm.may_be_serious else None
-            yield KeyNumber(label, percent_of_one(harm.attacked), note, role)
-
-
 def _label_measurement(facts: ToleranceFacts) -> str:
     rows = facts.thresholds.values()
     if any(row.agrees is False for row in rows):
@@ -278,10 +244,7 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     is_unfinished = facts.extent == "stopped"
     if is_unfinished:  # `tclearn report` prints nothing but these words
         answer += " (the measurement did not finish)"
-    doubt = capitalise(explain_doubt(rows["model"], facts.scores))
-    reason = " ".join(
-        (compare_with_third(rows, size, facts.scores), *_explain_answer(facts), f"{doubt}.")
-    )
+    reason = compare_with_third(rows, size, facts.scores)
     if differing := [f"'{name}'" for name, row in rows.items() if row.agrees is False]:
         reason += f" The result for {join_names(differing)} differs from theory."
         return Verdict("bad", answer, reason)
@@ -292,17 +255,6 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     if is_unfinished or not is_settled or state_harms(facts.scores):
         return Verdict("unsure", answer, reason)
     return Verdict("good", answer, reason)
-
-
-def _explain_answer(facts: ToleranceFacts) -> Iterator[str]:
-    """Yield sentences on how the model failed, and on attackers who may stall the ledger."""
-    breaks = facts.thresholds["model"].breaks
-    drops = () if facts.scores is None else facts.scores.drops
-    for drop in (drop for drop in drops if len(drop.hospitals) == breaks):
-        attackers = plural(len(drop.hospitals), "attacker")
-        yield from (f"With {attackers}, {line}." for line in describe_mechanism(drop))
-    if warns_of_endless_delay(note := facts.thresholds["halt"].note):
-        yield f"{capitalise(note)}."
 
 
 def _chart_thresholds(facts: ToleranceFacts) -> GridChart:

@@ -1,15 +1,16 @@
-"""What `tclearn threshold` prints: the answer on one screen, or with all its evidence."""
+"""The answers of `tclearn threshold`, and what it prints: one screen, or all its evidence."""
 
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, TypeAlias
 
 from tclearn.formatting.humanize import plural
-from tclearn.formatting.parts import Facts, Paragraph, Part, Span, bold
+from tclearn.formatting.parts import Facts, Paragraph, Part, Span, Text, bold
 from tclearn.formatting.shell import quote_word
-from tclearn.simulation.runs.stored.sentences import warns_of_endless_delay
+from tclearn.simulation.runs.stored.sentences import warns_of_endless_delay, warns_of_scp_stall
 from tclearn.studies.threshold.ledger_thresholds import SCP_STALL
-from tclearn.studies.threshold.result import Certainty, FaultTolerance
+from tclearn.studies.threshold.result import Certainty, FaultTolerance, ToleranceFacts
 
+from ..answers import Answer, show_answers
 from ..charts.address_space import explain_address_limit
 from .answer import (
     explain_doubt,
@@ -40,7 +41,9 @@ from .text import (
 )
 from .votes import tabulate_counts
 
-_NAME_WIDTH: Final = 10
+_Result: TypeAlias = FaultTolerance | ToleranceFacts
+
+_LABEL_WIDTH: Final = 10
 _STUDIES: Final = ("ledger", "model", "votes")
 
 
@@ -53,24 +56,25 @@ def tolerance_parts(result: FaultTolerance, *, verbose: bool = False) -> Iterato
     if verbose:
         yield from _list_details(result)
         return
+    page = "See ", Span(str(result.path / PAGE_FILE), code=True), ", or add --verbose."
+    steps: list[Text] = [*list_advice(result, is_brief=True), explain_address_limit() or page]
+    yield from show_answers([*list_answers(result), Answer("next", steps)], _LABEL_WIDTH)
+
+
+def list_answers(result: _Result) -> list[Answer]:
+    """Say what broke the model, what tolerated attackers can do, and what limits the answer."""
     limits = "limits", "; ".join(_list_limits(result))
     lines = *_summarise_attacks(result), *_warn_of_stalling(result), limits
-    yield from (Paragraph(line, name.ljust(_NAME_WIDTH)) for name, line in lines)
-    lead = "next".ljust(_NAME_WIDTH)
-    for advice in list_advice(result, is_brief=True):
-        yield Paragraph(advice, lead)
-        lead = " " * _NAME_WIDTH
-    page = "See ", Span(str(result.path / PAGE_FILE), code=True), ", or add --verbose."
-    yield Paragraph(explain_address_limit() or page, lead)
+    return [Answer(label, [line]) for label, line in lines]
 
 
-def _summarise_attacks(result: FaultTolerance) -> Iterator[tuple[str, str]]:
+def _summarise_attacks(result: _Result) -> Iterator[tuple[str, str]]:
     """Yield what broke the model, and what the tolerated attackers can still do."""
     scores = result.scores
     model = result.thresholds["model"]
     if scores is None:
         return
-    if model.breaks and scores.drops:
+    if model.breaks and model.breaks <= len(scores.drops):
         drop = scores.drops[model.breaks - 1]
         attack = describe_attack(drop)
         verb = "may break" if model.may_tolerate_break else "breaks"
@@ -81,20 +85,19 @@ def _summarise_attacks(result: FaultTolerance) -> Iterator[tuple[str, str]]:
     yield from describe_missing_harms(scores)
 
 
-def _warn_of_stalling(result: FaultTolerance) -> Iterator[tuple[str, str]]:
+def _warn_of_stalling(result: _Result) -> Iterator[tuple[str, str]]:
     """Yield a named line if the protocol promises a decision only once attackers fall silent."""
-    if not warns_of_endless_delay(result.thresholds["halt"].note):
-        return
-    if result.scenario.protocol.name == "scp":
+    note = result.thresholds["halt"].note
+    if warns_of_scp_stall(note):
         yield "timing", SCP_STALL
-    else:
+    elif warns_of_endless_delay(note):
         yield (
             "timing",
             "an attacker might halt the ledger by timing its messages, which was not tried",
         )
 
 
-def _list_limits(result: FaultTolerance) -> Iterator[str]:
+def _list_limits(result: _Result) -> Iterator[str]:
     """Yield the clauses without which the answer would mislead."""
     rows = result.thresholds
     model = result.thresholds["model"]

@@ -53,3 +53,8 @@ def is_echo(reason: str, hospital: str) -> bool:
 def warns_of_endless_delay(note: str) -> bool:
     """Whether a threshold's note says that the protocol decides only once attackers stop."""
     return "promises a decision only once attackers fall silent" in note
+
+
+def warns_of_scp_stall(note: str) -> bool:
+    """Whether a threshold's note names the known attack that stalls SCP."""
+    return "SCP promises a decision only once attackers fall silent" in note
