@@ -19,7 +19,7 @@ from dataclasses import dataclass
 import torch
 
 from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
-from tclearn.fl.data import Cohort, Dataset, Iid, breast_cancer, split
+from tclearn.fl.data import Cohort, Dataset, Iid, breast_cancer
 from tclearn.fl.evaluation.wilson import wilson_limits
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
@@ -27,13 +27,8 @@ from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import apply, difference
 from tclearn.fl.validation.candidate import make_claim
-from tclearn.fl.validation.validate import (
-    AcceptanceThreshold,
-    Reason,
-    Thresholds,
-    evaluate,
-    validate,
-)
+from tclearn.fl.validation.validate import AcceptanceThreshold, Reason, Thresholds, evaluate
+from tests.support.one_call import split, validate
 
 HOSPITAL_COUNT = 5
 ACCEPT_MIN = 4

@@ -37,7 +37,7 @@ from tclearn.crypto.keys.signature import Algorithm, private_key, sign, verify
 from tclearn.crypto.masking.masks import own_mask
 from tclearn.crypto.norm_proof import Context, commit, parameters, prove
 from tclearn.crypto.norm_proof import verify as check
-from tclearn.fl.data import Iid, breast_cancer, split
+from tclearn.fl.data import Iid, breast_cancer
 from tclearn.fl.models.cnn import convolutions
 from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.models.net import build_net
@@ -46,8 +46,9 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validation.candidate import make_claim
-from tclearn.fl.validation.validate import AcceptanceThreshold, Thresholds, evaluate, validate
+from tclearn.fl.validation.validate import AcceptanceThreshold, Thresholds, evaluate
 from tclearn.simulation.coalition.costs import SIGNATURE_KEYS
+from tests.support.one_call import split, validate
 
 from .secure_round import MEMBERS, NEEDED, Round, joint_key
 

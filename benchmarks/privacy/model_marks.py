@@ -18,7 +18,7 @@ import torch
 
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.data import Iid, Samples, breast_cancer, split
+from tclearn.fl.data import Iid, Samples, breast_cancer
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, parameter_count
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
@@ -31,6 +31,7 @@ from tclearn.fl.watermarking.signs import ALPHA, significant_matches
 from tclearn.reports.charts.chart import ChartAxis, Line, LineChart
 from tclearn.reports.charts.palette import SERIES
 from tclearn.reports.drawing import write_figures
+from tests.support.one_call import split
 
 from .mixtures import MIXTURES
 

@@ -13,7 +13,7 @@ is. `Suite.CLASSICAL` is for comparison, and depends on X25519 alone.
 from ..errors import ChannelError
 from .broadcast import COPY_OVERHEAD, decrypt_broadcast, encrypt_broadcast
 from .handshake import Link, PendingSession, SessionKeys, accept, answer, handshake_size, offer
-from .records import Channel, Receiver, Sender
+from .records import Receiver, Sender
 from .suites import (
     KemPrivateKey,
     KemPublicKey,
@@ -26,7 +26,6 @@ from .suites import (
 
 __all__ = [
     "COPY_OVERHEAD",
-    "Channel",
     "ChannelError",
     "KemPrivateKey",
     "KemPublicKey",

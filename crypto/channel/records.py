@@ -113,49 +113,6 @@ class Receiver:
         self._seen |= 1 << (self._next - 1 - number)
 
 
-class Channel:
-    """A member's end of a link, over one session after another.
-
-    A replayed offer must not break a working session, so the keys of an *answer* take over only
-    once a record decrypts under them.
-    """
-
-    def __init__(self, owner: NodeId, keys: SessionKeys) -> None:
-        self._owner = owner
-        self._sender, self._receiver = self._ends(keys)
-        self._offered: tuple[Sender, Receiver] | None = None
-
-    def renew(self, keys: SessionKeys) -> None:
-        """Keep new keys ready. They replace the current ones when a record decrypts under them."""
-        self._offered = self._ends(keys)
-
-    def encrypt(self, kind: str, data: bytes) -> bytes:
-        """Return the next record to the other member."""
-        return self._sender.encrypt(kind, data)
-
-    def decrypt(self, kind: str, record: bytes) -> bytes:
-        """Return the message of a record from the other member.
-
-        Raises:
-            ChannelError: It decrypts neither under the current keys nor under new ones.
-        """
-        try:
-            return self._receiver.decrypt(kind, record)
-        except ChannelError:
-            if self._offered is None:
-                raise
-            data = self._offered[1].decrypt(kind, record)
-        # The other member has used the new keys, so their offer was no replay.
-        self._sender, self._receiver = self._offered
-        self._offered = None
-        return data
-
-    def _ends(self, keys: SessionKeys) -> tuple[Sender, Receiver]:
-        link = keys.link
-        other = link.high if self._owner == link.low else link.low
-        return Sender(keys, self._owner), Receiver(keys, other)
-
-
 def _nonce(number: int) -> bytes:
     return bytes(4) + _NUMBER.pack(number)
 

@@ -18,7 +18,6 @@ had no external review.
 
 from ..errors import ProofError
 from .aggregate import check_sum, decode_payload, encode_payload
-from .batch import Claim, verify_all
 from .commitment import RANDOMNESS_SIZE, Centre, Opening, centre, commit
 from .context import Context
 from .estimate import Hardness, Security, security
@@ -32,7 +31,6 @@ from .wire import commitment_size, proof_size_max
 __all__ = [
     "RANDOMNESS_SIZE",
     "Centre",
-    "Claim",
     "Context",
     "EncryptMask",
     "HalfSpace",
@@ -58,5 +56,4 @@ __all__ = [
     "security",
     "size_estimate",
     "verify",
-    "verify_all",
 ]

@@ -29,11 +29,6 @@ from .parameters import (
 from .residues import Q
 from .ring import N
 
-CLASSICAL: Final = 0.292
-"""log2 of the cost of a core-SVP oracle, over the block size."""
-QUANTUM: Final = 0.265
-"""log2 of the cost of a core-SVP oracle with Grover's search, over the block size."""
-
 _BLOCK_MIN: Final = 60
 _BLOCK_MAX: Final = 4000
 _CHALLENGE_LOSS: Final = 0.8  # bits that the refusal of large operator norms costs
@@ -50,17 +45,8 @@ class Hardness:
     norm_log2: float
     """log2 of the norm of a SIS solution, or of the standard deviation of LWE errors."""
     block_size: int
-    """b: the block size that BKZ needs for the attack."""
-
-    @property
-    def classical_bits(self) -> int:
-        """log2 of the classical cost."""
-        return round(CLASSICAL * self.block_size)
-
-    @property
-    def quantum_bits(self) -> int:
-        """log2 of the quantum cost."""
-        return round(QUANTUM * self.block_size)
+    """b: the block size that BKZ needs for the attack. In the core-SVP model, the attack costs
+    2^(0.292 b) operations, or 2^(0.265 b) with Grover's search."""
 
 
 @dataclass(frozen=True, slots=True)

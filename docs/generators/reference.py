@@ -14,10 +14,9 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.config.overrides.kind_changes import KIND_KEYS
-from tclearn.loading.scenario import json_schema as scenario_schema
-from tclearn.studies.definition.schema import json_schema as study_schema
 
 from . import ROOT, combinations, commands, gallery, measures, methods, python_api, study_folder
+from .schemas import scenario_schema, study_schema
 
 Schema = dict[str, Any]
 Keys = tuple[str, ...]

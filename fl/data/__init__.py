@@ -13,7 +13,7 @@ stored run read its data.
 """
 
 from .builtin_datasets import breast_cancer
-from .cohort import Cohort, Share, build_cohort, fit_on_division, split
+from .cohort import Cohort, Share, build_cohort, fit_on_division
 from .dataset import Dataset, Samples, concatenate_samples, samples_digest
 from .partition import ByLabel, BySite, Dirichlet, Iid, Partition, Quantity
 from .preprocessing import DEVIATIONS_MAX, FittedPreprocessing, Preparation
@@ -44,6 +44,5 @@ __all__ = [
     "divide",
     "fit_on_division",
     "samples_digest",
-    "split",
     "zkfl_pq",
 ]

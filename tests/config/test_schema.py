@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 from pydantic import ValidationError
 
+from docs.generators.schemas import scenario_schema
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
 from tclearn.config.names.vocabulary import WEIGHTS_ADVICE
@@ -12,7 +13,7 @@ from tclearn.config.networks.network import Constant, Lognormal
 from tclearn.config.parsing.error_messages import describe_errors
 from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.scenario import Scenario
-from tclearn.loading.scenario import grammar, json_schema, parse
+from tclearn.loading.scenario import grammar, parse
 
 pytestmark = pytest.mark.slow
 
@@ -670,11 +671,11 @@ def fields_in(schema: dict[str, Any]) -> list[tuple[str, dict[str, Any]]]:
     ]
 
 
-def test_every_field_is_described_in_the_json_schema() -> None:
-    sections = json_schema()["$defs"]
+def test_every_field_is_described_in_the_scenario_schema() -> None:
+    sections = scenario_schema()["$defs"]
     undescribed = [
         name
-        for name, field in fields_in(json_schema())
+        for name, field in fields_in(scenario_schema())
         # pydantic leaves out a description that the section itself has
         if "description" not in sections.get(field.get("$ref", "").rpartition("/")[2], field)
     ]
@@ -682,7 +683,7 @@ def test_every_field_is_described_in_the_json_schema() -> None:
 
 
 def test_the_json_schema_names_defaults_as_they_are_written_in_a_file() -> None:
-    fields = dict(fields_in(json_schema()))
+    fields = dict(fields_in(scenario_schema()))
     assert fields["ProtocolSection.vote_timeout"]["default"] == "auto"
     assert fields["NetworkSection.retransmit"]["default"] == "200 ms"
     assert fields["ValidationSection.epsilon_global"]["default"] == "3 %"
@@ -691,7 +692,7 @@ def test_the_json_schema_names_defaults_as_they_are_written_in_a_file() -> None:
 
 
 def test_the_json_schema_knows_no_null_and_no_other_keys() -> None:
-    schema = json_schema()
+    schema = scenario_schema()
     assert "null" not in str(schema)
     sections = [section for section in schema["$defs"].values() if "properties" in section]
     assert all(section["additionalProperties"] is False for section in [schema, *sections])

@@ -19,7 +19,6 @@ from tclearn.consensus.quorums.analysis import (
     SolverMissingError,
     UndecidedError,
     analyse_groups,
-    closed_form,
     disjoint_quorums,
     engine,
     flat,
@@ -31,13 +30,13 @@ from tclearn.consensus.quorums.analysis import (
     minimum_quorum,
     minimum_splitting_set,
     satisfiable,
-    top_tier,
 )
 from tclearn.consensus.quorums.analysis import fbas as trust
 from tclearn.consensus.quorums.analysis.deadline import Deadline, after
 from tclearn.consensus.quorums.analysis.fbas import Level, is_satisfied
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
+from tests.support.quorum_queries import closed_form, top_tier
 
 
 def nodes(count: int, prefix: str = "n") -> tuple[NodeId, ...]:

@@ -17,7 +17,6 @@ from tclearn.analysis.quorums.graph import ORGANISATION, TrustGraph
 from tclearn.consensus.quorums.analysis import (
     Fbas,
     SetFamily,
-    all_quorums,
     analyse_groups,
     core,
     disjoint_quorums,
@@ -29,15 +28,14 @@ from tclearn.consensus.quorums.analysis import (
     minimum_splitting_set,
     restrict_fbas,
     satisfiable,
-    top_tier,
 )
-from tclearn.consensus.quorums.analysis.clusters import find_clusters
 from tclearn.consensus.quorums.analysis.fbas import Level, bits
 from tclearn.consensus.quorums.analysis.splitting import splits
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.fbas_random import dispensable_sets
 from tests.support.places import SHARED, is_absent
+from tests.support.quorum_queries import all_quorums, find_clusters, top_tier
 from tests.support.quorum_references import is_quorum
 
 pytestmark = pytest.mark.slow

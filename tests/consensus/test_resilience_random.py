@@ -8,7 +8,6 @@ from tclearn.consensus.quorums.analysis import (
     Engine,
     Fbas,
     Minimum,
-    all_quorums,
     analyse_groups,
     core,
     disjoint_quorums,
@@ -20,7 +19,6 @@ from tclearn.consensus.quorums.analysis import (
     minimum_quorum,
     minimum_splitting_set,
     satisfiable,
-    top_tier,
 )
 from tclearn.consensus.quorums.analysis.splitting_by_solver import minimum_splitting_by_cp
 from tclearn.crypto.keys.identity import NodeId
@@ -33,6 +31,7 @@ from tests.support.fbas_random import (
     subsets,
     truth,
 )
+from tests.support.quorum_queries import all_quorums, top_tier
 
 pytestmark = pytest.mark.slow
 

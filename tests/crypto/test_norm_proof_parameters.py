@@ -161,9 +161,13 @@ def test_the_estimates_are_those_of_the_documents(length: int) -> None:
     assert round(found.soundness_bits, 1) == soundness
     blocks = found.assumptions[0]
     assert (blocks.dimension, round(blocks.norm_log2, 1)) == (1536, norm)
-    assert (blocks.classical_bits, blocks.quantum_bits) == (classical, quantum)
-    assert min(each.classical_bits for each in found.assumptions) == 130
-    assert min(each.quantum_bits for each in found.assumptions) == 118
+    assert count_bits(blocks) == (classical, quantum)
+    assert min(map(count_bits, found.assumptions)) == (130, 118)
+
+
+def count_bits(hardness):
+    """The classical and the quantum cost of an attack, in the core-SVP model."""
+    return round(0.292 * hardness.block_size), round(0.265 * hardness.block_size)
 
 
 def test_the_estimator_gives_known_values_for_kyber() -> None:

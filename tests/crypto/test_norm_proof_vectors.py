@@ -143,36 +143,40 @@ def test_both_verifiers_refuse_a_cheat_and_another_context() -> None:
 
 
 JUDGE = """
-import sys
 from dataclasses import replace
 from tclearn.crypto.errors import ProofError
-from tclearn.crypto.norm_proof import Claim, centre, verify_all
+from tclearn.crypto.norm_proof import centre, verify
 from tests.vectors.norm_proof.make import CONTEXT, GOLDEN, HERE, centre_of, within_of
-claims = []
+faults = []
 for golden in GOLDEN:
     commitment = (HERE / f"{golden.name}.commitment").read_bytes()
-    proof = (HERE / f"{golden.name}.proof").read_bytes()
+    good = (HERE / f"{golden.name}.proof").read_bytes()
     around = centre(golden.params, centre_of(golden)) if golden.has_centre else None
-    good = Claim(golden.params, commitment, proof, CONTEXT, around, within_of(golden))
-    middle = len(proof) // 2
-    bad = proof[:middle] + bytes([proof[middle] ^ 1]) + proof[middle + 1 :]
-    claims += [good, replace(good, proof=bad), replace(good, context=replace(CONTEXT, round=8))]
-print([str(fault) for fault in verify_all(claims, workers=int(sys.argv[1]))])
+    within = within_of(golden)
+    middle = len(good) // 2
+    bad = good[:middle] + bytes([good[middle] ^ 1]) + good[middle + 1 :]
+    for proof, context in (good, CONTEXT), (bad, CONTEXT), (good, replace(CONTEXT, round=8)):
+        try:
+            verify(golden.params, commitment, proof, context, around=around, within=within)
+            faults.append("None")
+        except ProofError as error:
+            faults.append(str(error))
+print(faults)
 """
 
 
 def test_verdicts_do_not_depend_on_threads_or_libraries() -> None:
     """The same words, challenges included, with other numbers of threads and other BLAS kernels."""
     settings = [
-        (1, {"OPENBLAS_NUM_THREADS": "1", "PYTHONHASHSEED": "1", "PYTHONOPTIMIZE": "1"}),
-        (4, {"OPENBLAS_NUM_THREADS": "4", "PYTHONHASHSEED": "2"}),
-        (2, {"OPENBLAS_NUM_THREADS": "2", "OPENBLAS_CORETYPE": "Sandybridge"}),
-        (1, {"OPENBLAS_CORETYPE": "Prescott", "NPY_DISABLE_CPU_FEATURES": "AVX2 FMA3"}),
+        {"OPENBLAS_NUM_THREADS": "1", "PYTHONHASHSEED": "1", "PYTHONOPTIMIZE": "1"},
+        {"OPENBLAS_NUM_THREADS": "4", "PYTHONHASHSEED": "2"},
+        {"OPENBLAS_NUM_THREADS": "2", "OPENBLAS_CORETYPE": "Sandybridge"},
+        {"OPENBLAS_CORETYPE": "Prescott", "NPY_DISABLE_CPU_FEATURES": "AVX2 FMA3"},
     ]
     found = set()
-    for workers, variables in settings:
+    for variables in settings:
         done = subprocess.run(
-            [sys.executable, "-c", JUDGE, str(workers)],
+            [sys.executable, "-c", JUDGE],
             cwd=ROOT,
             env=environment(**variables),
             capture_output=True,

@@ -5,9 +5,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import combinations
 
-from tclearn.consensus.quorums.analysis import Fbas, all_quorums, is_dispensable
+from tclearn.consensus.quorums.analysis import Fbas, is_dispensable
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
+from tests.support.quorum_queries import all_quorums
 
 NODE_COUNT_MAX = 6
 

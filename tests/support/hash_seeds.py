@@ -20,7 +20,7 @@ from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.config.networks.network import NetworkSection
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import sha256
-from tclearn.fl.data import Dirichlet, Samples, breast_cancer, samples_digest, split
+from tclearn.fl.data import Dirichlet, Samples, breast_cancer, samples_digest
 from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
@@ -34,6 +34,7 @@ from tclearn.simulation.engine.network.topology import Routes, build_graph
 from tclearn.simulation.engine.simpy_clock import SimpyClock
 from tclearn.studies.execution.replication import protocol_row
 from tests.support.exploration import attacked, explored, system
+from tests.support.one_call import split
 from tests.support.program import one_object, tclearn
 from tests.support.studies import full_row
 from tests.support.trials import MINUTE_US, coalition, faults

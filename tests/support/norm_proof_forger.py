@@ -14,6 +14,7 @@ import pytest
 from numpy.typing import NDArray
 
 from tclearn.crypto.norm_proof import (
+    Centre,
     Context,
     HalfSpace,
     Params,
@@ -236,3 +237,14 @@ def split_arithmetic(patch: pytest.MonkeyPatch, witness: Witness) -> None:
 
     patch.setattr(prover, "squares", split_squares)
     patch.setattr(prover, "project", project)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Claim:
+    """The arguments of `verify`."""
+
+    params: Params
+    commitment: bytes
+    proof: bytes
+    context: Context
+    around: Centre | None = None

@@ -19,7 +19,7 @@ nodes into classes. The search in `quorums.py` is the pattern of the others. In 
 """
 
 from .blocking import minimal_blocking_sets, minimum_blocking_set
-from .clusters import ClosedForm, closed_form, common_form, flat
+from .clusters import ClosedForm, common_form, flat
 from .deadline import Deadline, never
 from .engine import Engine, missing_solvers
 from .errors import SolverMissingError, UndecidedError
@@ -29,7 +29,7 @@ from .grouped import GroupAnalysis, analyse_groups, can_split, minimal_splitting
 from .intactness import disjoint_quorums_despite, intact, is_dispensable
 from .intersection import disjoint_quorums
 from .minimum import Minimum
-from .quorums import all_quorums, minimal_quorums, minimum_quorum, top_tier
+from .quorums import minimal_quorums, minimum_quorum
 from .splitting import minimal_splitting_sets, minimum_splitting_set
 from .symmetry import Choice, Orbit, SetFamily
 from .unconvinced import find_unconvinced
@@ -46,10 +46,8 @@ __all__ = [
     "SetFamily",
     "SolverMissingError",
     "UndecidedError",
-    "all_quorums",
     "analyse_groups",
     "can_split",
-    "closed_form",
     "common_form",
     "core",
     "disjoint_quorums",
@@ -69,5 +67,4 @@ __all__ = [
     "never",
     "restrict_fbas",
     "satisfiable",
-    "top_tier",
 ]

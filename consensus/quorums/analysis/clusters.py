@@ -13,8 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from ..sets import QuorumSet, nodes_of
-from .bounds import each_once
-from .fbas import Fbas, Level, bits, closure, named_nodes, simplify
+from .fbas import Fbas, Level
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,54 +36,15 @@ def flat(threshold: int, count: int) -> ClosedForm:
     return ClosedForm(threshold, count - threshold + 1, splitting)
 
 
-def closed_form(fbas: Fbas) -> ClosedForm | None:
-    """The closed form of a network that is one symmetric cluster, else None.
-
-    Nodes that the cluster does not name are ignored.
-    """
-    clusters = find_clusters(fbas)
-    if len(clusters) != 1 or not each_once(clusters[0]):
-        return None
-    (level,) = clusters
-    return _closed_form(level)
-
-
 def common_form(quorum_set: QuorumSet) -> ClosedForm:
     """The closed form if the nodes of this quorum set all declare it, and it names each once."""
     ((level, _),) = Fbas(dict.fromkeys(nodes_of(quorum_set), quorum_set)).trust.demands
-    return _closed_form(level)
+    return compute_closed_form(level)
 
 
-def _closed_form(level: Level) -> ClosedForm:
+def compute_closed_form(level: Level) -> ClosedForm:
+    """The closed form of a cluster whose quorum set names each node once."""
     return ClosedForm(_quorum_size(level), _blocking_size(level), _splitting_size(level))
-
-
-def find_clusters(fbas: Fbas) -> list[Level]:
-    """The satisfiable quorum sets that are declared by all the nodes that they name."""
-    trust = fbas.trust
-    claims: dict[Level, int] = {}
-    for level, owners in trust.demands:
-        for place in bits(owners):
-            own = _with_itself(level, 1 << place)
-            claims[own] = claims.get(own, 0) | 1 << place
-    clusters = []
-    for level, owners in claims.items():
-        named = named_nodes(level)
-        if named and not named & ~owners and closure(trust, named) == named:
-            clusters.append(level)
-    return clusters
-
-
-def _with_itself(level: Level, bit: int) -> Level:
-    """A node's quorum set with the node itself added, and the threshold raised to match.
-
-    A node is in each of its own quorums, so "2 of the other 3" means "3 of all 4". Written that
-    way, the quorum sets of nodes that omit themselves become equal.
-    """
-    if named_nodes(level) & bit or not level.threshold:
-        return level
-    first, *rest = level.layers or (0,)
-    return simplify(level.threshold + 1, (first | bit, *rest), level.inner)
 
 
 def _quorum_size(level: Level) -> int:

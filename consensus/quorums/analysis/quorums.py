@@ -11,11 +11,8 @@ the chosen ones), and those whose class is ``decided``.
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from tclearn.crypto.keys.identity import NodeId
-
 from .bounds import demands_without_repeats, missing_nodes_bound
 from .deadline import Deadline, check, never
-from .errors import UndecidedError
 from .fbas import (
     Fbas,
     Level,
@@ -86,49 +83,6 @@ def minimum_quorum(fbas: Fbas, deadline: Deadline = never) -> Minimum:
         return NONE
     takes = [class_takes for _, classes in searches for class_takes in classes.takes]
     return find_minimum(fbas, takes, up_to, any_quorum)
-
-
-def top_tier(fbas: Fbas, deadline: Deadline = never) -> frozenset[NodeId]:
-    """The union of the minimal quorums, which equals that of the minimal blocking sets.
-
-    Raises:
-        UndecidedError: The deadline expired.
-    """
-    family = minimal_quorums(fbas, deadline)
-    if not family.complete:
-        raise UndecidedError("the search for minimal quorums reached its time limit")
-    return family.nodes
-
-
-def all_quorums(fbas: Fbas, deadline: Deadline = never) -> SetFamily:
-    """All quorums, minimal or not; there may be very many orbits of them.
-
-    Args:
-        deadline: On expiry, the family is incomplete.
-    """
-    trust = restrict(fbas.trust, closure(fbas.trust, fbas.trust.members))
-    parts = find_symmetry_classes(trust)
-    takes = tuple(
-        tuple(prefix(part, count) for count in range(part.bit_count() + 1)) for part in parts
-    )
-    return collect_family(fbas, parts, _quorum_masks(trust, Classes(parts, takes), deadline))
-
-
-def _quorum_masks(trust: TrustStructure, classes: Classes, deadline: Deadline) -> Iterator[int]:
-    """One quorum of each orbit, minimal or not."""
-    stack = [(0, trust.members, 0)]
-    while stack:
-        check(deadline)
-        chosen, available, decided = stack.pop()
-        if chosen & ~closure(trust, available):
-            continue  # no quorum contains the chosen nodes
-        place = next(
-            (index for index, part in enumerate(classes.parts) if not part & decided), None
-        )
-        if place is not None:
-            stack.extend(decisions(classes, place, chosen, available, decided))
-        elif chosen:
-            yield chosen
 
 
 def minimal_quorum_masks(

@@ -14,10 +14,10 @@ STUDIES: Final = SCENARIOS / "studies"
 """The folder of the studies."""
 
 SCENARIO_SCHEMA: Final = SCENARIOS / "schema" / "scenario.schema.json"
-"""The JSON Schema of scenario files, as `loading.scenario.json_schema` gives it."""
+"""The JSON Schema of scenario files, which `make docs` generates."""
 
 STUDY_SCHEMA: Final = SCENARIOS / "schema" / "study.schema.json"
-"""The JSON Schema of study files, as `studies.definition.schema.json_schema` gives it."""
+"""The JSON Schema of study files, which `make docs` generates."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,11 +18,11 @@ from tclearn.fl.data import (
     build_cohort,
     divide,
     samples_digest,
-    split,
 )
 from tclearn.fl.data.partition import SAMPLES_MIN, rebalance_parts
 from tclearn.fl.data.splits import LOCAL_SAMPLES_MIN
 from tclearn.fl.errors import SpecError, SplitError
+from tests.support.one_call import split
 
 PARTITIONS = (Iid(), Dirichlet(0.5))
 

@@ -8,9 +8,10 @@ from typing import Any
 import numpy as np
 import pytest
 
-from tclearn.fl.data import BySite, Fractions, Iid, divide, split
+from tclearn.fl.data import BySite, Fractions, Iid, divide
 from tclearn.fl.data.sources import read_files
 from tclearn.fl.errors import DataError
+from tests.support.one_call import split
 
 CHANCE = np.random.default_rng(3)
 

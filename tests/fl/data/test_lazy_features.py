@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.data import Iid, Preparation, concatenate_samples, samples_digest, split
+from tclearn.fl.data import Iid, Preparation, concatenate_samples, samples_digest
 from tclearn.fl.data.lazy_features import LazyFeatures
 from tclearn.fl.data.mapped import gather
 from tclearn.fl.data.scanners import scanners
@@ -18,6 +18,7 @@ from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.learning import learn
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
+from tests.support.one_call import split
 
 TRAINING = TrainingSpec(epochs=2, batch_size=7, learning_rate=0.05, momentum=0.5, prox=0.1)
 

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.data import Samples, breast_cancer, split
+from tclearn.fl.data import Samples, breast_cancer
 from tclearn.fl.data.partition import Iid
 from tclearn.fl.defences.certified_robustness import attack_radius, certified_share
 from tclearn.fl.errors import SpecError
@@ -12,6 +12,7 @@ from tclearn.fl.models.model import ModelSpec, flatten, initial_weights, logits,
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
+from tests.support.one_call import split
 
 pin()
 

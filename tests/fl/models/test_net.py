@@ -5,7 +5,7 @@ import pytest
 import torch
 from torch import nn
 
-from tclearn.fl.data import BySite, Preparation, split
+from tclearn.fl.data import BySite, Preparation
 from tclearn.fl.data.scanners import SCANNERS, scanners
 from tclearn.fl.errors import SpecError
 from tclearn.fl.models.cnn import convolutions
@@ -29,6 +29,7 @@ from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validation.validate import evaluate
 from tests.support.learning import samples
 from tests.support.lesions import lesion_odds
+from tests.support.one_call import split
 
 pytestmark = pytest.mark.slow
 

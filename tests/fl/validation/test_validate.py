@@ -13,7 +13,7 @@ from safetensors.torch import save
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import TensorFileError
 from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
-from tclearn.fl.data import Dirichlet, Iid, Partition, Samples, breast_cancer, split
+from tclearn.fl.data import Dirichlet, Iid, Partition, Samples, breast_cancer
 from tclearn.fl.errors import DataError, SpecError
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, to_bytes, unflatten
 from tclearn.fl.training.kernel import train
@@ -30,8 +30,8 @@ from tclearn.fl.validation.validate import (
     Validation,
     evaluate,
     loss,
-    validate,
 )
+from tests.support.one_call import split, validate
 
 pin()
 

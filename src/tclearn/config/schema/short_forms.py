@@ -6,7 +6,7 @@ an override changes a part of it, so that it cannot overrule the override afterw
 """
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -29,7 +29,7 @@ MAIN_KEYS: Final[Mapping[str, str]] = {
 }
 """The sections that can be written as a single word, each with the key that the word sets."""
 
-_OF_PROTOCOL: Final = ("quorum", "quorum_sets")
+KEYS_OF_PROTOCOL: Final = ("quorum", "quorum_sets")
 """The keys of `protocol` that may also be written at the top level."""
 
 SHARE_PATTERN: Final = r"^[1-9][0-9]{0,3}/[1-9][0-9]{0,3}$"
@@ -48,7 +48,7 @@ _ONE_OR_MORE: Final = re.compile(
 def expand_path(path: str, value: object) -> str:
     """Return the dotted path that a key sets, whether a file, an axis or an override has it."""
     key = path.removeprefix("scenario.")
-    if key.partition(".")[0] in _OF_PROTOCOL:
+    if key.partition(".")[0] in KEYS_OF_PROTOCOL:
         return f"{path.removesuffix(key)}protocol.{key}"
     # A folder of data may have any name.
     is_word = isinstance(value, str) and (key == "data" or value not in ("no", "none", "off"))
@@ -149,11 +149,6 @@ def fit_steps(path: str, value: object, steps: list[str]) -> list[str]:
     if isinstance(value, list):
         return ["0", *steps] if len(value) == 1 and steps[0].isidentifier() else steps
     return steps[1:] if steps[0] == "0" else steps
-
-
-def allow_paths(roots: Iterable[str]) -> JsonSchemaValue:
-    """Return the part of a JSON Schema that lets an editor pass keys such as `network.loss`."""
-    return {"patternProperties": {rf"^({'|'.join((*roots, *_OF_PROTOCOL))})(\.|$)": {}}}
 
 
 @dataclass(frozen=True, slots=True)

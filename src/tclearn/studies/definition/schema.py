@@ -20,7 +20,7 @@ from pydantic_core import InitErrorDetails
 
 from tclearn.config.mistakes import Path as YamlPath
 from tclearn.config.mistakes import Problem
-from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario, SchemaWithoutNull
+from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario
 from tclearn.config.schema.fields import (
     NAME_PATTERN,
     PATH_MAX,
@@ -35,7 +35,6 @@ from tclearn.config.schema.fields import (
     yaml_default,
 )
 from tclearn.config.schema.plugin_fields import or_plugin
-from tclearn.config.schema.short_forms import allow_paths
 
 from ..faults.corruption import CorruptionSection
 from ..faults.incentives import IncentivesSection
@@ -408,26 +407,6 @@ class Study(Section):
             ]
             raise ValidationError.from_exception_data("Study", errors)
         return self
-
-
-def json_schema() -> dict[str, Any]:
-    """Return the JSON Schema of a study file, for editors."""
-    schema = Study.model_json_schema(schema_generator=SchemaWithoutNull)
-    scenario = Scenario.model_json_schema(schema_generator=SchemaWithoutNull)
-    definitions = scenario.pop("$defs")
-    keys = {key: value for key, value in scenario["properties"].items() if key != "scenario"}
-    about = schema["properties"]["scenario"]["description"]
-    schema["properties"]["scenario"] = {
-        "type": "object",
-        "description": about,
-        "default": {},
-        "additionalProperties": False,
-        "properties": keys,
-        **allow_paths(keys),
-    }
-    schema |= allow_paths(schema["properties"] | keys)
-    schema["$defs"] = {**definitions, **schema.get("$defs", {})}
-    return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 
 
 def _problems_in_replications(study: Study) -> Iterator[Problem]:
