@@ -35,7 +35,7 @@ Main terms:
   the block that fixes the set of masked updates, and an *epoch* is the lifetime of a set of keys.
 - A *checkpoint* is the signed Merkle root of a replica, which other hospitals cosign as
   *witnesses*. An *anchor* is a copy of such roots that is kept outside the run.
-- A *barrier* is a point from which an interrupted run can be resumed.
+- A *barrier* is a height after which hospitals sign under a new nonce (`format.restart`).
 - A block is *certified* if its seal has the votes of a quorum. Its *core hash* identifies it, and
   is often called `value`, since it is the value that consensus decides. The *head* is the last one.
 - A *step* is the change from one model to the next. A model's *total* is the file with the sum of

@@ -1,7 +1,7 @@
 # Ten years of a hundred rounds each. Records arrive twice a year while the scanners drift. Hospitals join, leave, crash
 # and change keys. Patients withdraw three times, and the coalition unlearns once. Two attacks are rejected at once; a
-# backdoor passes, is found by the hospitals' own scan, and is recalled. The run takes minutes: stop it at any time
-# after the first barrier, and continue with `tclearn run runs/ten-years --resume`.
+# backdoor passes, is found by the hospitals' own scan, and is recalled. The run takes minutes: stop it at any time,
+# and continue with `tclearn run runs/ten-years --resume`.
 scenario: ten-years
 description: A thousand rounds with arriving records, drift, churn, withdrawn consent, attacks and a rollback.
 seed: 42
@@ -26,7 +26,7 @@ protocol: {quarantine_after: 0}
 
 recall: {every: 10, watch: [backdoor]}
 
-ledger: {checkpoint_every: 50, barrier_every: 50}
+ledger: {checkpoint_every: 50}
 
 signature: Ed25519
 

@@ -17,12 +17,11 @@ rules that the program checks, in `config/constraints/features.py`.
 CLOSING = """
 [Attacks](methods.md#attacks) have requirements too.
 
-Four further requirements depend on the contents of your files, so tclearn can check them only \
+Three further requirements depend on the contents of your files, so tclearn can check them only \
 during the run:
 
 - A model must produce the outputs that its task needs.
 - Peer review of images needs `images: sums` if the scenario also uses `withdraw`.
-- A run with a custom adversary cannot be resumed.
 - A custom training loop cannot keep a `round.state` together with `training.pipeline`.
 
 `make campaign` tests every allowed pair of settings, except for GPUs and stolen keys, in a set of \

@@ -1,8 +1,8 @@
 """Distinguishes writes that were lost in a power failure from damage to a ledger.
 
-A run flushes its ledgers at barriers (resume points). Later writes may be lost in any order, so a
-checkpoint can outlive its blocks. Anybody can make a run look unfinished, so such a replica is
-incomplete, never valid.
+A run flushes its ledgers when it stops; older runs also did at their barriers (resume points).
+Later writes may be lost in any order, so a checkpoint can outlive its blocks. Anybody can make a
+run look unfinished, so such a replica is incomplete, never valid.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -17,7 +17,7 @@ from .finding import Finding
 from .options import AuditOptions
 from .replica import FINDING_COUNT_MAX, ReplicaAudit
 from .summary import read_summary
-from .target import AuditTarget
+from .target import UNFINISHED_FOLDER, AuditTarget
 
 _LOST_WRITES: Final = frozenset(
     {
@@ -39,7 +39,7 @@ _NO_BARRIER: Final = (
 def excuse_lost_writes(
     subject: AuditTarget, replicas: Sequence[ReplicaAudit], options: AuditOptions
 ) -> Iterator[str]:
-    """Drop the findings of replicas that only lack writes after the barrier; yield the remedy.
+    """Drop the findings of replicas that only lack unflushed writes; yield the remedy.
 
     Nothing is dropped if an anchor or an earlier audit vouches for what the ledgers held.
     """
@@ -48,19 +48,26 @@ def excuse_lost_writes(
         return
     if not _is_unfinished(subject.root):
         return
+    if (subject.root / UNFINISHED_FOLDER).is_dir():
+        yield from _excuse(damaged, "its last writes")
+        return
     try:
         barrier, sizes = read_barrier(subject.root)
     except StoreError:
         yield _NO_BARRIER
         return
     excused = [replica for replica in damaged if _is_whole_up_to(barrier, sizes, replica)]
-    for replica in excused:
+    yield from _excuse(excused, f"writes after its resume point at height {barrier.height}")
+
+
+def _excuse(replicas: Sequence[ReplicaAudit], writes: str) -> Iterator[str]:
+    for replica in replicas:
         replica.drop_findings()
-    if excused:
+    if replicas:
         yield (
-            f"The run is unfinished, and writes after its resume point at height {barrier.height} "
-            f"are lost in {', '.join(replica.name for replica in excused)}, as after a power "
-            "failure. `tclearn run RUN --resume` repairs that; then audit again."
+            f"The run is unfinished, and {writes} are lost in "
+            f"{', '.join(replica.name for replica in replicas)}, as after a power failure. "
+            "`tclearn run RUN --resume` repairs that; then audit again."
         )
 
 

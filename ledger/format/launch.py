@@ -33,7 +33,7 @@ class Launch:
     """The digest of tclearn's sources."""
     environment: Environment
     barrier_every: Positive | None = None
-    """The number of blocks between two resume points, if any: see `ledger.format.restart`."""
+    """The number of blocks under one restart nonce, if any: see `ledger.format.restart`."""
 
 
 LAUNCH = codec(Launch)

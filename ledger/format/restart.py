@@ -1,9 +1,9 @@
 """Restart nonces, which distinguish two continuations of one resumed run.
 
-A run with resume points (*barriers*) can be copied, and each copy resumed. If training is not
-reproducible, as on a GPU, honest hospitals then sign different blocks for the same slots. They
-therefore draw a nonce at every barrier, and their statements and updates cover it until the next
-one. Signatures under two nonces never combine into evidence.
+An interrupted run can be copied, and each copy resumed. If training is not reproducible, as on a
+GPU, honest hospitals then sign different blocks for the same slots. They therefore draw a nonce at
+every *barrier*, and their statements and updates cover it until the next one. Signatures under two
+nonces never combine into evidence. The launch states the distance between barriers.
 
 A Byzantine hospital must not escape conviction by drawing a nonce of its own. The first block after
 a barrier therefore proves that all members have adopted its nonce. Source:

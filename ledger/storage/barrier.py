@@ -1,12 +1,12 @@
-"""Reads and writes ``barrier.json``, which records the last resume point of an unfinished run.
+"""Reads ``barrier.json``, which an older run with resume points (*barriers*) has until it ends.
 
-A run replaces the file at each resume point (*barrier*), after it has flushed its ledgers. The file
-therefore says how much of the run is certainly on disk.
+Such a run replaced the file at each barrier, after it had flushed its ledgers. The file therefore
+says how much of the run is certainly on disk.
 """
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
@@ -19,19 +19,10 @@ _SIZE_MAX: Final = 16 * 1024 * 1024
 
 @dataclass(frozen=True, slots=True)
 class Barrier:
-    """A point between two blocks from which a run can be resumed."""
+    """A point between two blocks at which a run flushed its ledgers."""
 
     height: int
     """The height of all the replicas that the run waited for at this point."""
-    time_us: int
-    """The simulated time."""
-    trace_bytes: int
-    """Size of the trace."""
-
-
-def encode_barrier(barrier: Barrier, segment_sizes: Mapping[str, int]) -> bytes:
-    """The content of the file; a segment is named ``hospital-1/00000000.seg``."""
-    return json.dumps({**asdict(barrier), "segments": segment_sizes}).encode()
 
 
 def read_barrier(run: Path) -> tuple[Barrier, Mapping[str, int]]:
@@ -42,13 +33,8 @@ def read_barrier(run: Path) -> tuple[Barrier, Mapping[str, int]]:
     """
     try:
         record = json.loads(read_regular(run / BARRIER_FILE, _SIZE_MAX))
-        barrier = Barrier(int(record["height"]), int(record["time_us"]), int(record["trace_bytes"]))
+        barrier = Barrier(int(record["height"]))
         return barrier, {str(name): int(size) for name, size in record["segments"].items()}
-    except FileNotFoundError:
-        raise StoreError(
-            "it was stopped before its first resume point; run it again, or set a lower "
-            "ledger.barrier_every"
-        ) from None
     except OSError as error:
         raise StoreError(f"{error.filename}: {error.strerror}") from None
     except (ValueError, KeyError, TypeError, AttributeError, OverflowError, RecursionError):

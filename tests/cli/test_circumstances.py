@@ -33,9 +33,8 @@ hospitals: 4
 model: logistic
 signature: Ed25519
 training: {epochs: 1, baselines: none}
-ledger: {barrier_every: 2}
 """
-SHORT = "rounds=1", "ledger.barrier_every=none"
+SHORT = ("rounds=1",)
 
 
 @pytest.fixture(scope="module")

@@ -19,7 +19,7 @@ from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow
 
-SETTINGS = ("rounds=2", "hospitals=4", "faults=[]", "signature=Ed25519", "ledger.barrier_every=1")
+SETTINGS = ("rounds=2", "hospitals=4", "faults=[]", "signature=Ed25519")
 LIAR, *HONEST = (f"hospital-{number}" for number in range(1, 5))
 READERS = (
     "anchor run --out anchor.json",
@@ -84,7 +84,6 @@ def untouched(tmp_path_factory):
     folder, scenario = tmp_path_factory.mktemp("lying"), load("quickstart", SETTINGS)
     stopped_after(folder / "run", scenario, events=10**9)
     assert stopped_after(folder / "cut", scenario, events=300).status == "interrupted"
-    assert (folder / "cut" / "barrier.json").exists()
     return folder
 
 

@@ -32,7 +32,7 @@ def lied(tmp_path_factory):
 
 
 def test_a_live_run_is_not_resumed_and_leaves_no_lock(tmp_path):
-    scenario = parse(SMALL, "small.yaml", overrides=["ledger.barrier_every=2"])
+    scenario = parse(SMALL, "small.yaml")
     folder, refusals = tmp_path / "run", []
 
     def try_to_resume(row):
@@ -48,7 +48,7 @@ def test_a_live_run_is_not_resumed_and_leaves_no_lock(tmp_path):
 
 
 def test_resuming_does_not_empty_a_backup_among_the_replicas(tmp_path):
-    scenario = parse(SMALL, "small.yaml", overrides=["ledger.barrier_every=2"])
+    scenario = parse(SMALL, "small.yaml")
     folder = tmp_path / "run"
 
     def stop(row):

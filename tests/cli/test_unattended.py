@@ -1,11 +1,11 @@
 """One command line with `--out` and `--resume` both starts and continues the work."""
 
 import json
-import shutil
 import signal
 import time
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from itertools import count
 from pathlib import Path
 from random import Random
@@ -26,7 +26,7 @@ from tclearn.studies.threshold.saved_runs import SAVED_RUNS_FILE
 from tests.support.campaign import tries
 from tests.support.clusters import DASK_WARNINGS, cluster_here
 from tests.support.old_rules import old_rules_allowed
-from tests.support.program import TIME_LIMIT_S, ended, forked, summary, tclearn
+from tests.support.program import TIME_LIMIT_S, ended, forked, tclearn
 from tests.support.studies import RATES, Here, files
 from tests.support.systems import needs_signals
 from tests.support.thresholds import keep_attacks, shorten_halts, shorten_search
@@ -123,9 +123,8 @@ def test_a_study_that_was_killed_before_its_first_file_starts():
     assert tclearn(*STUDY, *RESUME).returncode == 0
 
 
-@pytest.mark.parametrize("has_resume_points", [True, False])
-def test_a_run_continues_only_from_a_resume_point(has_resume_points, monkeypatch):
-    words = (*RUN, "--set", "rounds=4", *["--set", "ledger.barrier_every=1"] * has_resume_points)
+def test_an_interrupted_run_continues_with_the_same_line(monkeypatch):
+    words = (*RUN, "--set", "rounds=4")
     with monkeypatch.context() as patches:
         patches.setattr(
             RunProgress,
@@ -133,16 +132,24 @@ def test_a_run_continues_only_from_a_resume_point(has_resume_points, monkeypatch
             lambda _, row: row.height == 3 and signal.raise_signal(signal.SIGINT),
         )
         assert tclearn(*words, *RESUME).returncode == 130
-    stopped = files(Path("out"), but=())
     done = tclearn(*words, *RESUME)
-    if has_resume_points:
-        assert (done.returncode, tclearn(*words, "--out", "whole").returncode) == (0, 0)
-        assert summary(Path("out"))["resumed_at"]
-        assert Path("out/trace.jsonl").read_bytes() == Path("whole/trace.jsonl").read_bytes()
-        assert tclearn("run", "out", "--resume").returncode == 2
-    else:
-        assert (done.returncode, "ledger.barrier_every" in done.stderr) == (2, True)
-        assert files(Path("out"), but=()) == stopped
+    assert (done.returncode, tclearn(*words, "--out", "whole").returncode) == (0, 0)
+    assert Path("out/trace.jsonl").read_bytes() == Path("whole/trace.jsonl").read_bytes()
+
+    # A kill may come just before the anchor is written, or just after its name is claimed.
+    anchor = Path("out.anchor.json")
+    content = anchor.read_bytes()
+    for lose in (anchor.unlink, partial(anchor.write_bytes, b""), lambda: None):
+        lose()
+        assert tclearn("run", "out", "--resume").returncode == 0
+        assert [path.read_bytes() for path in Path().glob("out.*.json")] == [content]
+
+
+def test_a_scenario_or_a_study_with_resume_points_is_refused():
+    done = tclearn(*RUN, "--set", "ledger.barrier_every=2")
+    assert (done.returncode, "ledger.barrier_every: remove" in done.stderr) == (2, True)
+    done = tclearn(*STUDY, "--set", "scenario.ledger.barrier_every=2")
+    assert (done.returncode, "ledger.barrier_every: remove" in done.stderr) == (2, True)
 
 
 def test_a_run_that_cannot_be_continued_says_why():
@@ -155,13 +162,6 @@ def test_a_run_that_cannot_be_continued_says_why():
     with old_rules_allowed():
         assert tclearn(*RUN, "--set", "data.semantics=12", *RESUME).returncode == 0
     assert "data.semantics 12" in refusal()
-
-    # It was killed before it had a ledger, or even a scenario.
-    Path("out/run.json").write_text(json.dumps(summary(Path("out")) | {"status": "running"}))
-    shutil.rmtree("out/ledger")
-    assert "before its first block" in refusal()
-    Path("out/scenario.yaml").unlink()
-    assert "before its first block" in refusal()
 
 
 @pytest.mark.parametrize(

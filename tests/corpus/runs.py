@@ -21,10 +21,11 @@ from tclearn.ledger.evidence.verify import Equivocation, encode_evidence, eviden
 from tclearn.ledger.format.block import Block, Core, RecordType, core_hash, encode_block
 from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotice, Misconduct
 from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX, frame
-from tclearn.ledger.storage.barrier import BARRIER_FILE, Barrier, encode_barrier
+from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, segment_path
 from tclearn.ledger.transparency.anchor import Anchor, format_anchor
 from tclearn.ledger.transparency.policy import default_policy, format_policy
+from tests.support.audit_scenes import encode_barrier
 from tests.support.forge import Forge, model_bytes, start
 
 from .attacks import (
@@ -322,7 +323,7 @@ def block_lost_after_the_barrier(scene: Scene) -> None:
     put_note(scene.run, cosigned(scene.forge, head(scene.blocks[:3]), [H1]))
     files = (segment_path(scene.run / "ledger" / name, 0) for name in ("h1", "h2"))
     sizes = {f"{each.parent.name}/{each.name}": each.stat().st_size for each in files}
-    (scene.run / BARRIER_FILE).write_bytes(encode_barrier(Barrier(1, 0, 0), sizes))
+    (scene.run / BARRIER_FILE).write_bytes(encode_barrier(1, sizes))
     summary_of_a_run_that_goes_on(scene)
 
 

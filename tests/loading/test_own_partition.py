@@ -157,7 +157,7 @@ def test_a_stopped_run_resumes_from_its_copy_of_the_function(tmp_path):
     file = tmp_path / "mine.py"
     file.write_text(AT_RANDOM, "utf-8")
     text = "{scenario: own, rounds: 3, signature: Ed25519, model: logistic, training: {steps: 2}}"
-    scenario = parse(text, "own.yaml", None, [f"data.partition={file}", "ledger.barrier_every=2"])
+    scenario = parse(text, "own.yaml", None, [f"data.partition={file}"])
     with allowed():
         whole = run_with_copy(scenario, tmp_path / "whole", tmp_path / "stopped", height=3)
     file.write_text("raise SystemExit", "utf-8")

@@ -392,13 +392,13 @@ CHECKS = (
         "ledger/seal_verification:check_restart: yield Violation(Code.BAD_RESTART, 'proofs of "
         "possession only after a barrier', 'some')",
         "tests/simulation/runs/test_continuations.py::"
-        "test_a_quorum_cannot_hide_a_fork_behind_a_nonce_of_its_own",
+        "test_only_the_first_block_after_a_barrier_may_change_the_nonce",
     ),
     Check(
         "ledger/seal_verification:check_restart: yield Violation(Code.BAD_RESTART, 'the restart "
         "nonce of the previous block', 'another')",
         "tests/simulation/runs/test_continuations.py::"
-        "test_a_quorum_cannot_hide_a_fork_behind_a_nonce_of_its_own",
+        "test_only_the_first_block_after_a_barrier_may_change_the_nonce",
     ),
     Check(
         "ledger/seal_verification:check_restart: yield from "

@@ -1,7 +1,7 @@
 """Plays the scenarios that relations compare, each only once."""
 
 import json
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from itertools import count
@@ -10,13 +10,9 @@ from unittest.mock import patch
 
 from tclearn.config.faults import hospital_of
 from tclearn.crypto.digest import sha256
-from tclearn.loading.scenario import resolved_yaml
-from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.outcome import Outcome
-from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.state.cosigner import Cosigner
 from tclearn.simulation.coalition.wire.signer import Signer
-from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.engine.synchroniser import Synchroniser
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.writing import measuring, running
@@ -38,10 +34,6 @@ class Stored:
     measures: dict
     signed_count: int
     """The calls that really returned a signature."""
-
-
-class _Killed(Exception):  # noqa: N818 (as a power cut, no failure of ours)
-    """Ends a run in the middle of what it does."""
 
 
 class Played:
@@ -117,35 +109,6 @@ class Played:
 
     def load(self, keys):
         return load_keys(keys, self._folder)
-
-    def play_and_resume(self, keys):
-        """The outcome of a run with barriers, and of one with faults that is resumed midway."""
-        scenario = self.load(keys)
-        coalition = bootstrap(scenario)
-
-        unbroken = simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
-        measures = _list_measures(unbroken, measure_run(scenario, unbroken, coalition, "full"))
-        killed_at = max(scenario.ledger.barrier_every, len(unbroken.rounds) // 2) + 1
-        if not scenario.faults or killed_at > len(unbroken.rounds):
-            return measures, unbroken, None
-
-        def kill(row):
-            if row.height == killed_at:
-                raise _Killed
-
-        def found_again():
-            """Each attempt has its own memory, but the launch of the first."""
-            return replace(bootstrap(scenario), genesis=coalition.genesis)
-
-        directory = RunDirectory(self._name_folder())
-        directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
-        with suppress(_Killed):
-            simulate(scenario, found_again(), directory, kill, lambda: None)
-        barrier = directory.rewind()
-        resumed = simulate(
-            scenario, found_again(), directory, lambda _: None, lambda: None, None, barrier
-        )
-        return measures, unbroken, resumed
 
     def _name_folder(self):
         return self._folder / f"run-{next(_numbers)}"

@@ -17,7 +17,6 @@ from sklearn import metrics
 from tclearn.analysis.ending.run_ending import LedgerStatus, read_ending
 from tclearn.analysis.leakage.matrix import observe
 from tclearn.analysis.leakage.readers import Reader, find_readers
-from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, Silence
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.audit import audit_run
@@ -248,7 +247,7 @@ def _sum_work(played):
     """outputs.md: work counts when it is done, and every signature takes time."""
     measures, costs = played.measures, played.stored.run.costs.set_index("hospital")
     yield "signing", measures["sign_us"], measures["signatures"] * SIGN_US
-    if not played.faults and played.scenario.ledger.barrier_every is None:
+    if not played.faults:
         unpaid_count = played.stored.signed_count - measures["signatures"]
         # A notice may take the slot of an update whose signing has begun.
         yield "signatures", max(unpaid_count, 0) if played.has_requests else unpaid_count, 0
@@ -443,56 +442,6 @@ def _find_done_us(played):
     return played.outcome.time_us
 
 
-def barriers(played):
-    """training.md: a barrier only makes a run resumable."""
-    if played.scenario.ledger.barrier_every is None and played.case.seed % 3:
-        return
-    every = played.scenario.ledger.barrier_every or 1 + played.case.seed // 3 % 2
-    try:
-        played.load(played.keys | {"ledger": {"barrier_every": every}})
-    except ScenarioError:
-        return  # combinations.md: encrypted sums need a run in one piece
-    plain_run, without = played.outcome, played.measures
-    if played.scenario.ledger.barrier_every is not None:
-        plain_run, without = played.play(played.keys | {"ledger": {}})
-    measures, unbroken, resumed = played.play_and_resume(
-        played.keys | {"ledger": {"barrier_every": every}}
-    )
-
-    # Barriers shift requests and timed faults against the rounds, and draw new losses.
-    is_timed = played.has_requests or not list_kinds(played) <= UNTIMED_KINDS
-    is_timed = is_timed or played.keys["network"].keys() != {"latency"}
-    is_timed = is_timed or "proposal_timeout" in played.keys.get("protocol", {})
-    if any(fault.period.start_us for fault in played.faults):
-        # A timed outage may halt the ledger in another phase, in which timers run for ever.
-        without, measures = _count_stall(plain_run, without), _count_stall(unbroken, measures)
-    but = COSTS
-    if played.scenario.protocol.quorum_sets and played.faults:
-        # A hospital that lags behind its peers forgets the messages of its undecided slots.
-        if _has_fallen_behind(played):
-            but += "|^convictions$"
-        if played.scenario.protocol.name != "scp" and without["termination"] == "held":
-            but += "|^termination$"
-    only = "^(termination|agreement|convictions)$" if is_timed else ""
-    yield from compare(without, measures, only=only, but=but)
-    if not is_timed:
-        yield "time", measures["simulated_us"] < 2 * without["simulated_us"], True
-    if resumed is not None:
-        yield "resumed chain", resumed.chain_head, unbroken.chain_head
-        yield "resumed trace", resumed.trace_digest, unbroken.trace_digest
-        yield "resumed accounts", resumed.accounts, unbroken.accounts
-        yield (
-            "resumed learning",
-            *(each.findings["learning"].reason for each in (resumed, unbroken)),
-        )
-
-
-def _has_fallen_behind(played):
-    """Whether a hospital appended a block only after another had appended a later one."""
-    heights = [line["height"] for line in played.lines("append")]
-    return heights != sorted(heights)
-
-
 def _count_stall(outcome, measures):
     """The measures, with a stall counted as a halt; a run out of time stays undecided."""
     is_halt = outcome.ending is Ending.STALLED and measures["termination"] == "undecided"
@@ -546,7 +495,7 @@ def learning(played):
 
 RELATIONS = {
     each.__name__: each
-    for each in (rescore, recount, sums, heals, story, sees, idle, barriers, protocol, learning)
+    for each in (rescore, recount, sums, heals, story, sees, idle, protocol, learning)
 }
 
 

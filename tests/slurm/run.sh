@@ -76,7 +76,7 @@ MailProg=/bin/true
 SelectType=select/cons_tres
 SelectTypeParameters=CR_Core
 SchedulerParameters=sched_interval=2,batch_sched_delay=0
-NodeName=localhost NodeAddr=127.0.0.1 CPUs=2 RealMemory=4200
+NodeName=localhost NodeAddr=127.0.0.1 CPUs=3 RealMemory=4200
 PartitionName=main Nodes=localhost Default=YES State=UP
 END
 # Slurm 22.05 cannot tell the version of a mixed layout of control groups.
@@ -110,26 +110,28 @@ protocol: {name: majority}
 model: {kind: logistic}
 training: {scheme: fedavg, steps: 2, baselines: none}
 END
-declare -A inputs=([study]=mine.yaml [threshold]=coalition.yaml)
-declare -A first_results=([study]=cells/0001.jsonl [threshold]=search.part)
+sed 's/^rounds: 1$/rounds: 40/' coalition.yaml > long.yaml
+declare -A inputs=([run]="long.yaml --workers 2" [study]=mine.yaml [threshold]=coalition.yaml)
+declare -A first_results=([run]=ledger/hospital-1/checkpoint [study]=cells/0001.jsonl [threshold]=search.part)
 declare -A jobs statuses
 
 # Every run writes to results/, so that the paths in the files are equal too.
-for command in study threshold; do
-  tclearn $command "${inputs[$command]}" --out results/$command --workers 1 --quiet
+for command in run study threshold; do
+  tclearn $command ${inputs[$command]} --out results/$command --workers 1 --quiet
   statuses[$command]=$?
 done
 mv results local
 has_local_results() {
   # These files hold the time of the start, or randomised signatures.
-  diff -r -q -x study.json -x fork -x fork.anchor.json -x threshold.html local/"$1" results/"$1"
+  diff -r -q -x study.json -x fork -x fork.anchor.json -x threshold.html -x run.json -x ledger \
+    local/"$1" results/"$1"
 }
 job_shows() { scontrol show job "${jobs[$1]}" | grep -q "$2"; }
 
-# The batch script. Its worker is paused after the first results, so that the job takes too long.
-for command in study threshold; do
+# The batch script. Its workers are paused after the first results, so that the job takes too long.
+for command in run study threshold; do
   jobs[$command]=$(sbatch --parsable --cpus-per-task=1 --output=$command.log \
-    job.sh $command "${inputs[$command]}" --out results/$command)
+    job.sh $command ${inputs[$command]} --out results/$command)
   await "[ -e results/$command/${first_results[$command]} ]"
   kill -STOP $(pgrep --parent "$(pgrep --newest --full "bin/tclearn $command")" --full spawn_main)
 done
@@ -138,17 +140,19 @@ for command in study threshold; do
   check "a waiting $command reports the one worker that Slurm grants" "grep -q ', 1 worker$' $command.log"
   scontrol update JobId="${jobs[$command]}" TimeLimit=3
 done
-for command in study threshold; do
+scontrol update JobId="${jobs[run]}" TimeLimit=3
+for command in run study threshold; do
   await "job_shows $command Restarts=1"
   scontrol update JobId="${jobs[$command]}" TimeLimit=60
 done
 await '[ -z "$(squeue -h)" ]'
-for command in study threshold; do
-  check "a $command stops at its time limit" "grep -q 'to resume: tclearn $command' $command.log"
+for command in run study threshold; do
+  check "a $command stops at its time limit" "grep -q 'tclearn $command .*--resume' $command.log"
   check "the requeued $command has the local results" "has_local_results $command"
   check "its job has the command's status" "job_shows $command ExitCode=${statuses[$command]}:0"
   check "its log has no control characters" "! grep -q $'[\r\e]' $command.log"
 done
+check "the requeued run is valid" "tclearn audit results/run --anchor results/run.anchor.json > audit.log"
 rm -r results
 
 python spread.py > spread.log 2>&1

@@ -1,5 +1,6 @@
 """Small changes to a forged run, and short forms of what its audit says."""
 
+import json
 from dataclasses import replace
 from unittest.mock import patch
 
@@ -61,6 +62,12 @@ def keep_two_votes(run, forge, node, slot=1):
     evidence = forge.equivocation(node, Vote(slot, sha256(b"a")), Vote(slot, sha256(b"b")))
     (run / "evidence").mkdir(exist_ok=True)
     return (run / "evidence" / f"{node}.cbor").write_bytes(encode_evidence(evidence))
+
+
+def encode_barrier(height, segment_sizes):
+    """The file in which a run with resume points recorded the last one."""
+    barrier = {"height": height, "time_us": 0, "trace_bytes": 0, "segments": segment_sizes}
+    return json.dumps(barrier).encode()
 
 
 class Continuation(Forge):

@@ -1,10 +1,12 @@
 """Interrupts a run after a number of blocks, and resumes it."""
 
+import os
 import shutil
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Container, Iterator
+from contextlib import ExitStack, contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.runs.reading.results import RunResult
@@ -31,24 +33,24 @@ def stopped_after(out: Path, scenario: Scenario, events: int) -> RunResult:
     return run(scenario, out, stopping=stopping)
 
 
-class AtBarrier:
-    """Stops a run as soon as it has written a barrier (a resume point)."""
+class AtHeight:
+    """Reports SIGTERM as soon as a hospital has recorded a height."""
 
-    def __init__(self, out):
-        self._file = out / "barrier.json"
+    def __init__(self, height: int) -> None:
+        self._height = height
+        self._signal: int | None = None
 
-    def __enter__(self):
-        return self
+    def progress(self, row) -> None:
+        if row.height >= self._height:
+            self._signal = 15
 
-    def __exit__(self, *_):
-        return None
-
-    def signal(self):
-        return 15 if self._file.exists() else None
+    def signal(self) -> int | None:
+        return self._signal
 
 
-def stop_at_barrier(scenario, out):
-    run(scenario, out, stopping=lambda: AtBarrier(out))
+def stop_at_height(scenario: Scenario, out: Path, height: int = 2) -> Path:
+    stop = AtHeight(height)
+    run(scenario, out, stop.progress, stopping=lambda: nullcontext(stop))
     return out
 
 
@@ -66,3 +68,31 @@ def resume(out: Path, *arguments: Any, data: Path | None = None, **options: Any)
     """Lock a stopped run and resume it, as `tclearn run --resume` does."""
     with open_resumable(out, data) as resumable:
         return resume_from(resumable, *arguments, **options)
+
+
+@contextmanager
+def copying_at_writes(out: Path, numbers: Container[int], copies: Path) -> Iterator[list[None]]:
+    """Copy a run to `copies`/NUMBER before some of its writes, renamings and removals.
+
+    Each copy is what SIGKILL would have left. The list has an entry for each change so far.
+    """
+    changes: list[None] = []
+
+    def copying_before(change):
+        def copy_and_change(*arguments, **keywords):
+            if len(changes) in numbers and out.exists():
+                shutil.copytree(out, copies / str(len(changes)))
+            changes.append(None)
+            return change(*arguments, **keywords)
+
+        return copy_and_change
+
+    with ExitStack() as stack:
+        for name in ("write", "replace", "unlink"):
+            stack.enter_context(patch.object(os, name, copying_before(getattr(os, name))))
+        yield changes
+
+
+def read_files(folder: Path) -> dict[Path, bytes]:
+    files = filter(Path.is_file, folder.rglob("*"))
+    return {file.relative_to(folder): file.read_bytes() for file in files}

@@ -27,7 +27,7 @@ SHORT_FORMS = {
     # Every withdrawal, notice and fault of the ten years remains, and so does the recall.
     "ten-years": (
         *("rounds=20", "data.arrivals.rounds_per_year=2", "data.arrivals.blocks_per_year=1"),
-        *("recall.every=5", "ledger={checkpoint_every: 10, barrier_every: 10}"),
+        *("recall.every=5", "ledger={checkpoint_every: 10}"),
         *(f"withdraw.{index}.from_round={at}" for index, at in enumerate((3, 7, 19))),
         *(f"notices.{index}.from_round={at}" for index, at in enumerate((2, 4, 6, 7, 9, 18))),
         *(f"faults.{index}.from_round={at}" for index, at in enumerate((5, 12, 20), 1)),

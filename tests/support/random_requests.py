@@ -68,8 +68,6 @@ def draw_scenario(seed):
     }
     if protocol == "authority":
         tree["protocol"]["authority"] = steady
-    if rng.random() < 0.25:
-        tree["ledger"]["barrier_every"] = rng.randint(1, 3)
     add_feature(rng, tree, feature, founders, faulty, steady)
     return tree, None if fault == "none" else faulty
 

@@ -160,7 +160,6 @@ CHOICES = {
         "new-key": Setting(_notices(("rotate", 2)), ("new key",)),
         "opinion": Setting(_notices(("opinion", 2), ("roll-back", 3))),
     },
-    "barriers": _either("barriers", "ledger: {barrier_every: 2}", "barriers"),
     "review": _either("review", "review: {reviewers: 2, every: 2}", "review"),
     "recall": _either("recall", "recall: {}", "recall"),
     "screening": _either("screening", "screening: {patients: 2}", "screening"),

@@ -12,8 +12,7 @@ Source: Mazières, The Stellar Consensus Protocol (2015); draft-mazieres-dinrg-s
 the papers leave open follow stellar-core ``src/scp``.
 """
 
-from .caches import clear_slot_caches
 from .node import ScpNode
 from .timeouts import BALLOT_TIMER, NOMINATION_TIMER, ScpTimeouts
 
-__all__ = ["BALLOT_TIMER", "NOMINATION_TIMER", "ScpNode", "ScpTimeouts", "clear_slot_caches"]
+__all__ = ["BALLOT_TIMER", "NOMINATION_TIMER", "ScpNode", "ScpTimeouts"]

@@ -13,6 +13,7 @@ from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import decode_block, encode_block
 from tclearn.ledger.format.genesis import Genesis, Member
+from tclearn.ledger.format.launch import Launch
 from tclearn.ledger.format.record import frame
 from tclearn.loading.scenario import parse, resolved_yaml
 from tclearn.simulation.coalition.bootstrap import _launch, bootstrap
@@ -100,7 +101,8 @@ def write_inputs(run, scenario, coalition):
 def audit_signed(run, scenario, coalition, genesis, barrier_every=None):
     """Audit a run that has just been founded; None if its genesis cannot even be read."""
     edited = replace(provenance(), sources=sha256(b"edited"))
-    block = _launch(genesis, edited, barrier_every, coalition.keys, coalition.witness_keys)
+    launch = Launch(sha256(b"nonce"), edited.sources, edited.environment, barrier_every)
+    block = _launch(genesis, launch, coalition.keys, coalition.witness_keys)
     try:
         decode_block(encode_block(block))
     except Violation:

@@ -43,6 +43,7 @@ ledger: {witnesses: 1}
 model: {kind: logistic}
 training: {scheme: fedavg, epochs: 1}
 """
+RESUMED = "description=interrupted and resumed"
 POISON = "faults=[{kind: poison, hospital: last, attack: sign-flip, factor: 3, until_round: 1}]"
 PRIVACY = "privacy={level: record, epsilon: 8}"
 KINDS = {
@@ -64,7 +65,7 @@ KINDS = {
         "proof.norm_bound=1.0",
         "protection={aggregation: masking, transport: hybrid}",
     ],
-    "resumed": ["selection={}", POISON, "rounds=3", "ledger.barrier_every=2"],
+    "resumed": ["selection={}", POISON, "rounds=3", RESUMED],
 }
 ONLY_MARKED = re.compile(
     r"run\.json (started|repeat|environment\..*|sources|signatures\.provider|.*\.expected)"
@@ -76,7 +77,7 @@ WORKING_FILES = re.compile(
 
 
 def make_run(folder, *settings):
-    if "ledger.barrier_every=2" not in settings:
+    if RESUMED not in settings:
         return tclearn.run(SMALL, folder / "run", settings=settings).path
     run_with_copy(
         parse(SMALL, "small.yaml", None, settings), folder / "whole", folder / "run", height=3

@@ -52,10 +52,9 @@ recall:
   validation: {epsilon_global: 100 %}
   faults: [{kind: poison, hospital: 2, attack: sign-flip, factor: 10, until_round: 2}]
   recall: {watch: [harm], every: 4}
-barriers:
+opinion:
   sites: Notice|Proposal|Update
   training: *fedavg
-  ledger: {barrier_every: 1}
   notices: [{kind: opinion, hospital: 2, from_round: 2}]
 review: {sites: Review|Quality, rounds: 2, review: {}}
 images: {sites: ^Review, rounds: 2, review: {}, data: {source: centred-lesions}}

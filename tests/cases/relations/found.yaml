@@ -91,37 +91,6 @@
   relation: idle
   seed: 0
   pieces: ["faults: [{kind: crash, hospital: 2, at: 3 s}]"]
-- name: a hospital is cut off across a barrier
-  relation: barriers
-  seed: 2
-  pieces:
-    - "ledger: {barrier_every: 3}"
-    - "faults: [{kind: partition, groups: [[4], [1, 2, 3]], from_round: 2, until_round: 4}]"
-- name: a hospital with a loop's state is cut off in the slot before a barrier
-  relation: barriers
-  seed: 0
-  pieces:
-    - "{ledger: {barrier_every: 2}, training: {scheme: fedavg, loop: remembering.py}}"
-    - "faults: [{kind: firewall, senders: [1, 2, 3], receivers: [4], from_round: 2, until_round: 2}]"
-- name: a leader equivocates before each barrier
-  relation: barriers
-  seed: 0
-  pieces: ["{rounds: 6, ledger: {barrier_every: 2}}", "faults: [{kind: equivocate, hospital: 2, what: proposal}]"]
-- name: every block is followed by a barrier
-  relation: barriers
-  seed: 0
-  pieces: ["ledger: {barrier_every: 1}"]
-- name: a fork has barriers
-  relation: barriers
-  seed: 2
-  pieces: ["ledger: {barrier_every: 2}", "faults: [{kind: split}]"]
-- name: an outage is followed by empty slots and a resumption
-  relation: barriers
-  seed: 2
-  pieces:
-    - "ledger: {barrier_every: 3}"
-    - "faults: [{kind: silence, hospital: 4}, {kind: bias, hospital: 3, verdict: reject, until_round: 5}]"
-    - "faults: [{kind: partition, groups: [[1, 2], [3, 4]], heal: 30 s}]"
 - name: a partition ends with the last round
   relation: protocol
   seed: 0
@@ -211,15 +180,6 @@
   relation: idle
   seed: 910113
   pieces: ["recall: {}", "faults: [{kind: poison, hospital: 1, attack: within, from_round: 3}]"]
-- name: a barrier moves a lasting partition from the ballots to the nomination
-  relation: barriers
-  seed: 910254
-  pieces:
-    - "notices: [{kind: opinion, hospital: 1, from_round: 1}, {kind: roll-back, hospital: 1, from_round: 1}]"
-    - "protocol: {proposal_timeout: 30 min}"
-    - "training: {optimizer: adamw, learning_rate: 0.1, steps: 6}"
-    - "faults: [{kind: equivocate, hospital: 4, until_round: 3}]"
-    - "faults: [{kind: partition, groups: [[3, 1], [4, 2]], start: 496 ms, heal: never}]"
 - name: the delay of a hospital that is down was listed
   relation: idle
   seed: 0
@@ -243,36 +203,6 @@
     - "training: {scheme: fedavg}"
     - "faults: [{kind: silence, hospital: [4, 5], from_round: 1, until_round: 3}]"
     - "faults: [{kind: partition, groups: [[1], [4, 5, 2, 3]], start: 7 ms, heal: 157 ms}]"
-- name: a lagging hospital forgets a contradictory proposal at a barrier
-  relation: barriers
-  seed: 8001297
-  pieces:
-    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
-    - "faults: [{kind: firewall, senders: [4, 5], receivers: [1, 2, 3], from_round: 1, until_round: 3}]"
-    - "faults: [{kind: equivocate, hospital: 1, what: proposal, from_round: 1, until_round: 3}]"
-- name: a lagging hospital forgets the votes that it needs at a barrier
-  relation: barriers
-  seed: 7000377
-  pieces:
-    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
-    - "protocol: {name: majority}"
-    - "faults: [{kind: silence, hospital: 4, from_round: 1, until_round: 1}]"
-- name: a lagging hospital also forgets the votes of PBFT at a barrier
-  relation: barriers
-  seed: 7000377
-  pieces:
-    - "protocol: {rule: quorum-sets, quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}, hospital-4: {threshold: 2, validators: [5], inner_sets: &two [{threshold: 2, validators: [1, 2, 3]}]}, hospital-5: {threshold: 2, validators: [4], inner_sets: *two}}}"
-    - "protocol: {name: pbft}"
-    - "ledger: {barrier_every: 2}"
-    - "faults: [{kind: partition, groups: [[4], [1, 2, 3, 5]], start: 70 ms, heal: 1 s}]"
-- name: evidence outlasts a barrier beside an unrelated lag
-  relation: barriers
-  seed: 1
-  pieces:
-    - "rounds: 6"
-    - "ledger: {barrier_every: 2}"
-    - "faults: [{kind: equivocate, hospital: 2, what: proposal}]"
-    - "faults: [{kind: partition, groups: [[4], [1, 2, 3, 5]], from_round: 5, until_round: 6}]"
 - name: a run does not wait for an idle liar that is down
   relation: idle
   seed: 9000183

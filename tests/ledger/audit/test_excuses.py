@@ -5,12 +5,19 @@ import pytest
 from tclearn.ledger.audit.permissions import DENIED
 from tclearn.ledger.format.block import encode_block
 from tclearn.ledger.format.record import frame
-from tclearn.ledger.storage.barrier import BARRIER_FILE, Barrier, encode_barrier
+from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.segments import checkpoint_path, segment_path
 from tclearn.ledger.transparency.policy import default_policy
 from tests.corpus.attacks import H1, H2, H3, anchored, flip, whole
 from tests.corpus.runs import summarise
-from tests.support.audit_scenes import audit, list_blamed, mentions, sign_log, with_false_signature
+from tests.support.audit_scenes import (
+    audit,
+    encode_barrier,
+    list_blamed,
+    mentions,
+    sign_log,
+    with_false_signature,
+)
 from tests.support.auditors import denied
 from tests.support.forge import start
 
@@ -22,7 +29,7 @@ def stopped(scene):
     """An unfinished run that has flushed its first two blocks."""
     summarise(scene, scene.blocks, replicas=None)
     size = sum(len(frame(encode_block(block))) for block in scene.blocks[:2])
-    barrier = encode_barrier(Barrier(1, 0, 0), {f"h1/{scene.segment.name}": size})
+    barrier = encode_barrier(1, {f"h1/{scene.segment.name}": size})
     (scene.run / BARRIER_FILE).write_bytes(barrier)
     return scene
 

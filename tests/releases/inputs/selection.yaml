@@ -6,4 +6,4 @@ model: {kind: logistic}
 training: {scheme: fedavg, steps: 4, batch_size: all}
 validation: {report: auroc}
 selection: {}
-ledger: {barrier_every: 1, witnesses: 1}
+ledger: {witnesses: 1}

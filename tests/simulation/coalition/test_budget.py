@@ -10,11 +10,11 @@ import pytest
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.training.trainer import Trainer
-from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.wire.signer import Signer
-from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs.writing import running
 from tests.support.campaign import tries
 from tests.support.engine import MADE_BY, crash, faults, run, status_of
+from tests.support.interruption import resume
 
 pytestmark = pytest.mark.slow
 
@@ -54,7 +54,6 @@ def life(rng):
         "data": {"test_fraction": 0},
         "training": {"epochs": 1, "scheme": rng.choice(["fedavg", "sequential"])},
         "privacy": PRIVACY,
-        "ledger": {"barrier_every": 2},
         "notices": notices,
         "faults": [down] if rng.random() < 0.7 else [],
     }
@@ -76,24 +75,21 @@ def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, mo
 
     monkeypatch.setattr(Signer, "sign_update", counted)
     scenario, killed_at = parse(json.dumps(life(rng)), "life.yaml"), rng.randint(3, 6)
-    coalition, directory = bootstrap(scenario, MADE_BY), RunDirectory(tmp_path / "run")
-    directory.create("", {"replicas": None})
     try:
-        outcome = simulate(scenario, coalition, directory, kill, lambda: None)
+        result = running.run(scenario, tmp_path / "run", kill)
     except KilledError:
-        barrier = directory.rewind()
-        outcome = simulate(
-            scenario, coalition, directory, lambda _: None, lambda: None, None, barrier
-        )
-    privacy, counts = coalition.plan.privacy, Counter(entry.author for entry in signed)
-    assert counts.keys() == outcome.privacy_loss.epsilon.keys()
+        result = resume(tmp_path / "run")
+    epsilons = result.facts.privacy.epsilon
+    privacy, counts = (
+        bootstrap(scenario, MADE_BY).plan.privacy,
+        Counter(entry.author for entry in signed),
+    )
+    assert counts.keys() == epsilons.keys()
     for hospital, count in counts.items():
         true = reference_epsilon(
             privacy.noise, privacy.sampling, count * privacy.steps, privacy.delta
         )
-        assert (
-            true <= outcome.privacy_loss.epsilon[hospital] <= min(true + 0.01, PRIVACY["epsilon"])
-        )
+        assert true <= epsilons[hospital] <= min(true + 0.01, PRIVACY["epsilon"])
 
 
 def test_an_update_that_the_direction_rule_holds_back_costs_as_much_as_one_that_is_sent(tmp_path):

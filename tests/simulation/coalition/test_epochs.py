@@ -203,14 +203,6 @@ def test_lost_cards_are_shown_again(tmp_path: Path) -> None:
     assert len(epochs(found)[0].members) == 5
 
 
-def test_a_run_with_keys_goes_on_after_a_barrier(tmp_path: Path) -> None:
-    """All hospitals begin again from their disks, also between a collection and its model."""
-    found = run(tmp_path, HIDDEN, ledger={"barrier_every": 2}, hospitals=4, rounds=2)
-    assert found.types == ["epoch", "collected", "accepted", "collected", "accepted", "end"]
-    assert found.report.judgement is Judgement.VALID
-    assert found.outcome.as_expected, found.outcome.findings
-
-
 def test_a_convicted_hospital_gets_no_new_keys(
     tmp_path: Path, files_keys: Mapping[str, list[bytes]]
 ) -> None:

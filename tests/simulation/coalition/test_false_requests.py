@@ -195,7 +195,7 @@ def test_sums_score_nothing_where_reviewers_are_to_see_images(tmp_path):
 
 @pytest.mark.parametrize("change", [{"data": b"short"}, {"turn": -1}])
 def test_a_reviewer_signs_nothing_that_it_could_not_store(tmp_path, change):
-    liar = Liar(found(rounds=2, review={}, ledger={"barrier_every": 2}))
+    liar = Liar(found(rounds=2, review={}))
     scores = show_altered_block(liar, lambda sums: replace(sums, **change))
     run = play(liar, tmp_path)
     assert scores == []

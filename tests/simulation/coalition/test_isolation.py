@@ -34,7 +34,7 @@ BOUNDARIES = {
     OwnRandomness: "proofs draw from the run's secret; it gives only digests for one instance",
     OwnDisk: "one store has the files of all; its methods concern one instance",
     LazyFeatures: "a large set of images is held once; the rows that it gives are searched",
-    Restarts: "it stands for an exchange after a barrier, and gives only public signatures",
+    Restarts: "it stands for an exchange of nonces, and gives only public signatures",
     RunMonitor: "it sees all; a hospital knows it as an `Observer`, whose methods return nothing",
     CLOCK: "the clock has the events of all; the function `SharedContext.now` gives only the time",
 }
@@ -55,7 +55,7 @@ RUNS = {
         "selection={}",
         "faults=[{kind: poison, hospital: last, attack: just-kept}]",
     ),
-    "privacy and barriers": ("privacy={level: hospital, epsilon: 3}", "ledger.barrier_every=1"),
+    "privacy": ("privacy={level: hospital, epsilon: 3}",),
     "experts, reviews and recalls": (
         "data.expert_fraction=10 %",
         "notices=[{kind: opinion, hospital: hospital-1, from_round: 1}]",

@@ -41,16 +41,6 @@ def test_votes_outlive_a_crash_of_all_voters_of_whom_one_stays_down(tmp_path, pr
     assert b"justification" not in guard.read_bytes()
 
 
-def test_a_faulty_hospital_starts_no_barrier(tmp_path):
-    delay = {"kind": "delay", "hospital": 2, "extra": "400 ms"}
-    faults = [delay, FIREWALL, {"kind": "silence", "hospital": 2, "from_round": 3}]
-    played = Liar(found(network=STEADY, ledger={"barrier_every": 2}, faults=faults)).play(tmp_path)
-    appends = [line for line in played.lines("append") if line["height"] == 2]
-    assert appends[0]["at"] == LIAR
-    assert appends[1]["time_us"] <= played.lines("recover")[0]["time_us"]
-    assert ended(played) >= {*HELPED, VICTIM}
-
-
 class FloodingPrimary(Liar):
     """Fills its room at the victim, sends the others its true pre-prepare, and falls silent."""
 

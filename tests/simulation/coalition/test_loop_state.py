@@ -10,7 +10,6 @@ from safetensors.torch import load_file
 import tclearn
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.audit.reference import choose_reference
-from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
@@ -131,29 +130,21 @@ def test_a_withdrawal_or_a_rollback_empties_the_state(scenario, tmp_path, keys, 
 
 
 def test_a_resumed_run_continues_from_its_states(scenario, tmp_path):
-    chosen, rows = scenario(ledger={"barrier_every": 2}, rounds=5), []
+    chosen, rows = scenario(rounds=5), []
     stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= 3 else None)
     whole = run(chosen, tmp_path / "whole").facts
     run(chosen, tmp_path / "cut", rows.append, stopping=lambda: nullcontext(stop))
-    saved = tmp_path / "cut/hospitals/hospital-1/loop-state-2.safetensors"
-    content = saved.read_bytes()
-    saved.write_bytes(content[:-1])
-    with pytest.raises(StoreError, match="of hospital-1 is damaged"):
-        resume(tmp_path / "cut")
-    saved.write_bytes(content)
     assert resume(tmp_path / "cut").facts.chain_head == whole.chain_head
     assert remembered(tmp_path / "cut") == {each: [1, 2, 3, 4, 5] for each in HOSPITALS}
-    assert not list((tmp_path / "cut").rglob("loop-state-*"))
 
 
-def test_a_run_whose_first_hospital_lags_at_a_barrier_resumes_to_the_same_chain(scenario, tmp_path):
+def test_a_run_whose_first_hospital_lags_resumes_to_the_same_chain(scenario, tmp_path):
     faults = [{"kind": "partition", "groups": [[1], [2, 3, 4]], "heal": "never"}]
-    chosen = scenario(ledger={"barrier_every": 2}, faults=faults, protocol={"name": "scp"})
+    chosen = scenario(faults=faults, protocol={"name": "scp"})
     rows = []
     stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= 3 else None)
     whole = run(chosen, tmp_path / "whole").facts
     run(chosen, tmp_path / "cut", rows.append, stopping=lambda: nullcontext(stop))
-    assert (tmp_path / "cut/hospitals/hospital-1/loop-state-2.behind.safetensors").exists()
     assert resume(tmp_path / "cut").facts.chain_head == whole.chain_head
     assert whole.accepted > 1
 
@@ -187,14 +178,13 @@ def test_moon_is_valid_under_masks(tmp_path):
     assert audit(out) == "VALID"
 
 
-def test_after_a_restart_or_a_resumption_a_dispute_gets_the_signed_updates(tmp_path):
-    """Every hospital restarts after the second collection, which a cheat has led."""
+def test_after_a_resumption_a_dispute_gets_the_signed_updates(tmp_path):
+    """A cheat leads the second collection."""
     keys = COMMON | {
         "rounds": 2,
         "training": {"scheme": "fedavg", "steps": 1, "baselines": "none", "client_momentum": 0.9},
         "proof": {"norm_bound": 2},
         "protection": {"aggregation": "masking"},
-        "ledger": {"barrier_every": 4},
         "faults": [{"kind": "miscount", "hospital": 2}],
     }
     chosen, rows = parse(json.dumps(keys), "dispute.yaml"), []

@@ -84,8 +84,8 @@ def test_after_a_recall_leaders_drop_the_updates_and_voters_refuse_the_attackers
     assert {tuple(row.reject_reasons) for row in later if row.proposer == H4} == {("backdoor",)}
 
 
-def test_an_honest_coalition_recalls_nothing_also_after_restarts(tmp_path):
-    done = run(tmp_path, FEDAVG, recall={}, ledger={"barrier_every": 3})
+def test_an_honest_coalition_recalls_nothing(tmp_path):
+    done = run(tmp_path, FEDAVG, recall={})
     check_harmless(done)
     assert not done.lines("alarm")
 
@@ -121,9 +121,8 @@ def test_voters_confirm_harm_to_another_hospitals_patients_on_their_own(tmp_path
     assert list(recall.votes) == ["checked"]
 
 
-@pytest.mark.parametrize("ledger", [{}, {"barrier_every": 3}])
-def test_a_leaked_key_is_replaced_and_what_the_thief_signed_is_recalled(tmp_path, ledger):
-    done = run(tmp_path, FEDAVG, rounds=8, recall={}, faults=[THEFT], ledger=ledger)
+def test_a_leaked_key_is_replaced_and_what_the_thief_signed_is_recalled(tmp_path):
+    done = run(tmp_path, FEDAVG, rounds=8, recall={}, faults=[THEFT])
     (recall,) = requests(done)
     assert (recall.notice.height, recall.new_keys, list(recall.votes)) == (2, (H4,), ["trusted"])
     assert H4 in done.outcome.rounds[-2].authors

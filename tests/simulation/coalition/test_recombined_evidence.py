@@ -39,7 +39,6 @@ JOIN = MASKED | {
 }
 DISPUTE = MASKED | {
     "rounds": 3,
-    "ledger": {"barrier_every": 3},
     "notices": [{"kind": "rotate", "hospital": 3, "from_round": 1}],
     "faults": [{"kind": "miscount", "hospital": 2}, crash("hospital-4", 500_000, 600_000)],
 }

@@ -268,7 +268,7 @@ def test_a_run_says_that_a_refused_request_has_unlearned_nothing(tmp_path):
 
 def test_a_run_that_is_interrupted_twice_ends_with_the_same_chain(tmp_path):
     asks = "notices=[{kind: unlearn, hospital: hospital-2, from_round: 5}]"
-    chosen, rows = scenario(MAJORITY, "ledger.barrier_every=2", asks), []
+    chosen, rows = scenario(MAJORITY, asks), []
 
     def stop_at(height):
         stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= height else None)
@@ -278,6 +278,5 @@ def test_a_run_that_is_interrupted_twice_ends_with_the_same_chain(tmp_path):
     run(chosen, tmp_path / "cut", rows.append, stopping=stop_at(3))
     resume(tmp_path / "cut", rows.append, stopping=stop_at(7))
     again = resume(tmp_path / "cut").facts
-    assert again.resumed_at == (2, 6)
     assert (again.chain_head, again.records) == (whole.chain_head, whole.records)
     assert audit_run(tmp_path / "cut").consent.opened == 4

@@ -102,7 +102,7 @@ def test_a_rollback_restores_the_state_of_its_model(scenario, tmp_path):
 
 
 def test_a_resumed_run_continues_with_the_state_and_the_weights(scenario, tmp_path):
-    chosen, rows = scenario(ledger={"barrier_every": 2}), []
+    chosen, rows = scenario(), []
     stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= 3 else None)
     whole = run(chosen, tmp_path / "whole")
     run(chosen, tmp_path / "cut", rows.append, stopping=lambda: nullcontext(stop))

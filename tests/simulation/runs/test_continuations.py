@@ -26,11 +26,15 @@ from tclearn.ledger.format.record import frame
 from tclearn.ledger.format.restart import derive_signing_id
 from tclearn.ledger.format.seal import Restart, sealed_verdict, verdict_seal
 from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.bootstrap import bootstrap, launch_with_nonces
 from tclearn.simulation.coalition.keys import voting_key
+from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.wire import restarts
+from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.runs.stored.walk import walk
-from tests.support.interruption import resume, stop_at_barrier
+from tests.support.audit_scenes import Continuation
+from tests.support.interruption import resume, stop_at_height, stopped_after
 from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow
@@ -41,7 +45,7 @@ import torch
 
 
 def train(model, round):
-    """Adds unseeded noise to the inputs, but only after the first barrier."""
+    """Adds unseeded noise to the inputs, but only after the second round."""
     sgd = torch.optim.SGD(model.parameters(), round.learning_rate)
     rng = np.random.default_rng()
     for x, y in round.batches():
@@ -58,19 +62,18 @@ hospitals: 4
 signature: Ed25519
 model: {kind: logistic}
 training: {scheme: fedavg, loop: loop.py, epochs: 1, baselines: none}
-ledger: {barrier_every: 2}
 """
 AFTER = 3
-"""The first slot after the first barrier."""
+"""The first slot after the interruption."""
 H1, H2 = "hospital-1", "hospital-2"
 
 
 def resume_twice(folder):
-    """A run and its backup, both resumed from the first barrier."""
+    """A run and its backup, both resumed after their second block."""
     (folder / "loop.py").write_text(LOOP)
     (folder / "noisy.yaml").write_text(NOISY)
     with code_allowed(True):
-        first = stop_at_barrier(load(str(folder / "noisy.yaml")), folder / "first")
+        first = stop_at_height(load(str(folder / "noisy.yaml")), folder / "first")
         backup = shutil.copytree(first, folder / "backup")
         assert [resume(each).status for each in (first, backup)] == ["finished"] * 2
     return first, backup
@@ -183,8 +186,11 @@ FALSE_RESTARTS = {
         "BAD_POSSESSION",
     ),
     "the proofs of an earlier barrier": (AFTER + 2, lambda first: first, "BAD_POSSESSION"),
-    "a new nonce between barriers": (AFTER + 1, lambda _: Restart(sha256(b"own")), "BAD_RESTART"),
-    "proofs between barriers": (AFTER + 1, lambda first: first, "BAD_RESTART"),
+    "the nonce of the block before": (
+        AFTER + 1,
+        lambda first: Restart(first.nonce),
+        "BAD_POSSESSION",
+    ),
     "a nonce before any barrier": (1, lambda first: Restart(first.nonce), "BAD_RESTART"),
 }
 """The slot, its entry as a function of the first true one, and the finding."""
@@ -215,12 +221,66 @@ LIES = {
         "faults.0.from_round=3",
     ],
 }
-SMALL = ("rounds=3", "signature=Ed25519", "model={kind: logistic}", "ledger.barrier_every=2")
+SMALL = ("rounds=3", "signature=Ed25519", "model={kind: logistic}")
 
 
 @pytest.mark.parametrize("code", LIES)
 def test_the_hospitals_of_a_resumed_run_still_convict_a_liar(tmp_path, code):
-    resume(stop_at_barrier(load("fedavg", [*SMALL, *LIES[code]]), tmp_path))
+    resume(stop_at_height(load("fedavg", [*SMALL, *LIES[code]]), tmp_path))
     report = audit_run(tmp_path)
     assert {each.code for each in report.findings} <= {code}
     assert [(each.code, each.conviction.slot) for each in report.recorded] == [(code, AFTER)]
+
+
+def test_copies_of_a_built_in_run_need_no_nonces_because_they_cannot_diverge(tmp_path):
+    first = stop_at_height(load("fedavg", [*SMALL, "signature=ML-DSA-44"]), tmp_path / "first")
+    backup = shutil.copytree(first, tmp_path / "backup")
+    assert resume(first).facts.chain_head == resume(backup).facts.chain_head
+    assert {step.block.seal.nonce for step in steps_of(first)} == {None}
+    report = audit_run(first, AuditOptions(copies=(backup / "ledger" / H1,)))
+    assert not any(finding.culprits for finding in report.findings)
+
+
+def test_copies_without_a_block_get_launches_of_their_own(tmp_path):
+    (tmp_path / "loop.py").write_text(LOOP)
+    (tmp_path / "noisy.yaml").write_text(NOISY.replace("rounds: 5", "rounds: 1"))
+    with code_allowed(True):
+        first = stopped_after(tmp_path / "first", load(str(tmp_path / "noisy.yaml")), 1).path
+        backup = shutil.copytree(first, tmp_path / "backup")
+        assert [resume(each).status for each in (first, backup)] == ["finished"] * 2
+    report = audit_run(first, AuditOptions(copies=(backup / "ledger" / H1,)))
+    assert [(each.code, each.culprits) for each in report.findings] == [("GENESIS_DIFFERS", ())]
+
+
+def test_only_the_first_block_after_a_barrier_may_change_the_nonce(tmp_path):
+    """Runs with resume points had longer distances between their barriers."""
+    forge = Continuation(b"first")
+    *blocks, last = forge.blocks()
+    for number, restart in enumerate((Restart(sha256(b"own")), blocks[3].seal.restart)):
+        forged = Block(last.core, replace(last.seal, restart=restart))
+        (tmp_path / str(number)).mkdir()
+        first = audit_run(write_replica(tmp_path / str(number) / "h1", [*blocks, forged])).findings[
+            0
+        ]
+        assert (first.code, first.height) == ("BAD_RESTART", 4)
+
+
+MASKS = ["proof.norm_bound=1.0", "protection.aggregation=masking", "rounds=2"]
+SENT_NONCES = {
+    **LIES,
+    "two updates": [
+        "faults=[{kind: twin, hospital: 4}, {kind: poison, hospital: 4, attack: zeros}]"
+    ],
+    "dispute": [*MASKS, "faults=[{kind: miscount, hospital: 2}]"],
+    "catching up": ["faults=[{kind: crash, hospital: 4, at: 100 ms, recover: 3 s}]"],
+}
+
+
+@pytest.mark.parametrize("name", SENT_NONCES)
+def test_nonces_change_no_time_and_no_traffic(name):
+    scenario = load("fedavg", [*SMALL, "training.baselines=none", *SENT_NONCES[name]])
+    plain, with_nonces = (
+        simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
+        for coalition in (bootstrap(scenario), launch_with_nonces(bootstrap(scenario)))
+    )
+    assert (plain.trace_digest, plain.stages) == (with_nonces.trace_digest, with_nonces.stages)

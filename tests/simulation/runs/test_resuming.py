@@ -2,31 +2,45 @@
 
 import json
 import shutil
+from collections import Counter
 from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
+import torch
 
 import tclearn
-from tclearn.config.errors import ScenarioError
+from tclearn.config.user_code.permission import code_allowed
+from tclearn.fl.training import early_stopping
 from tclearn.fl.validation import validate
-from tclearn.ledger.audit import AuditOptions, Judgement, audit_run
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import library, load
+from tclearn.osutil.engines.choice import EngineChoice
+from tclearn.simulation.coalition import baselines
+from tclearn.simulation.coalition.learning.training import batch_training, prover
+from tclearn.simulation.coalition.wire import verifier
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import read_summary
+from tclearn.simulation.runs.writing.resuming import find_earlier_run
 from tclearn.simulation.runs.writing.running import run
 from tests.support.campaign import CAMPAIGN
-from tests.support.interruption import After, resume, run_with_copy, stopped_after
+from tests.support.interruption import (
+    After,
+    read_files,
+    resume,
+    run_with_copy,
+    stop_at_height,
+    stopped_after,
+)
 from tests.support.library_runs import SHORT_FORMS
 
 pytestmark = pytest.mark.slow
 
 CHEAPER = ("signature=Ed25519", "training.baselines=none")
 """Signatures and baselines are resumed alike in all scenarios, so only a few keep their own."""
-LATE_BARRIER = ("rounds=6", *CHEAPER, "ledger={barrier_every: 4, checkpoint_every: 1}")
-SETTINGS = ("rounds=4", "screening.patients=10", "signature=Ed25519", "ledger.barrier_every=2")
+SETTINGS = ("rounds=4", "screening.patients=10", "signature=Ed25519")
 OF_CHANCE = frozenset({"worst_error", "costs"})
 """What encryption makes of chance, and processor time."""
 
@@ -36,7 +50,7 @@ def said(result: RunResult) -> dict[str, Any]:
     found = {**result.summary}
     screening = {key: each for key, each in found["screening"].items() if key not in OF_CHANCE}
     screening["arithmetic"] = screening["arithmetic"] | {"precision_bits": None}  # of worst_error
-    return {**found, "screening": screening, "started": None, "resumed_at": None}
+    return {**found, "screening": screening, "started": None}
 
 
 def test_a_resumed_screening_says_what_an_unbroken_one_says(tmp_path: Path) -> None:
@@ -51,11 +65,6 @@ def test_a_resumed_screening_says_what_an_unbroken_one_says(tmp_path: Path) -> N
     resumed = resume(tmp_path / "cut")
     assert said(resumed) == said(whole)
     assert read_summary(tmp_path / "cut") == resumed.facts
-    assert resumed.facts.resumed_at == (2,)
-
-
-def read_files(folder: Path) -> dict[Path, bytes]:
-    return {each: each.read_bytes() for each in folder.rglob("*") if each.is_file()}
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +72,7 @@ def selecting(tmp_path_factory) -> Path:
     """A run with selection in `whole`, and in `cut` what a kill after its poisoning would leave."""
     folder = tmp_path_factory.mktemp("selecting")
     settings = (
-        *("rounds=5", "hospitals=4", "signature=Ed25519", "ledger.barrier_every=2"),
+        *("rounds=5", "hospitals=4", "signature=Ed25519"),
         *("model={kind: logistic}", "training.baselines=none", "selection={}"),
         "faults=[{kind: poison, hospital: last, attack: sign-flip, factor: 3, until_round: 2}]",
     )
@@ -76,7 +85,6 @@ def test_a_resumed_run_counts_the_updates_of_all_its_rounds(selecting, tmp_path)
     (cut / "metrics").mkdir()
     (cut / "metrics" / "mine.csv").touch()
     resumed, whole = resume(cut), tclearn.load_run(selecting / "whole")
-    assert resumed.facts.resumed_at == (4,)
     assert resumed.facts.selection == whole.facts.selection
     assert resumed.updates.equals(whole.updates)
     assert (cut / "metrics" / "mine.csv").exists()
@@ -88,67 +96,119 @@ def test_a_signal_while_blocks_are_repeated_changes_nothing(selecting, tmp_path)
     files = read_files(cut)
     stopped = resume(cut, stopping=lambda: nullcontext(After(3)))
     assert (stopped.status, stopped.stopped_by) == ("interrupted", 15)
-    assert read_files(cut) == files
+    log = Path("unfinished/work/log")  # it may gain results
+    assert read_files(cut) | {log: files[log]} == files
 
 
-@pytest.mark.parametrize("name", ["trace.jsonl", "barrier/updates-2.json"])
-def test_a_resumption_that_lacks_a_file_changes_nothing(selecting, tmp_path, name):
+def test_a_run_whose_blocks_cannot_be_repeated_stays_unchanged(selecting, tmp_path, monkeypatch):
+    """Somebody may hold a copy of the stored blocks."""
     cut = shutil.copytree(selecting / "cut", tmp_path / "cut")
-    (cut / name).write_bytes(b"")
+    (cut / "unfinished/work/log").write_bytes(b"")
+    files, learn = read_files(cut), batch_training.learn
+    with monkeypatch.context() as patch:  # as an upgrade might
+        patch.setattr(batch_training, "learn", lambda *arguments: learn(*arguments) * 1.001)
+        with pytest.raises(StoreError, match=r"different block at height 1.*the run is unchanged"):
+            resume(cut)
+    assert read_files(cut) == files
+    assert resume(cut).status == "finished"
+
+
+def test_a_run_that_has_lost_blocks_after_a_clean_stop_is_not_signed_again(tmp_path):
+    cut = stop_at_height(load("quickstart", ("rounds=4", *CHEAPER)), tmp_path / "cut", 3)
+    for segment in cut.glob("ledger/*/*.seg"):
+        segment.write_bytes(segment.read_bytes()[:-1])
     files = read_files(cut)
-    with pytest.raises(StoreError, match="the run is unchanged"):
+    with pytest.raises(StoreError, match="damaged or incomplete"):
         resume(cut)
     assert read_files(cut) == files
 
 
-@pytest.fixture(scope="module")
-def past_barrier(tmp_path_factory) -> Path:
-    """A run that was stopped after it had written beyond its barrier at height 4."""
-    folder = tmp_path_factory.mktemp("past-barrier")
-    return stopped_after(folder / "cut", load("honest", LATE_BARRIER), events=2400).path
+WORK = {
+    "training": (batch_training, "learn"),
+    "scores": (validate, "_estimate"),
+    "proofs": (prover, "prove_update"),
+    "verification": (verifier, "check_update_proof"),
+    "baselines": (early_stopping, "learn"),
+}
 
 
-def test_a_resumed_run_stops_before_it_contradicts_a_discarded_block(
-    past_barrier, tmp_path, monkeypatch
+def test_resuming_repeats_no_finished_work_and_keeps_no_second_copy_of_a_blob(
+    tmp_path, monkeypatch
 ):
-    """Somebody may hold a copy of the discarded block."""
-    cut = shutil.copytree(past_barrier, tmp_path / "cut")
-    kept = shutil.copytree(cut / "ledger" / "hospital-1", tmp_path / "kept" / "hospital-1")
-    files = read_files(cut)
-    with monkeypatch.context() as patch:  # as an upgrade might
-        patch.setattr(validate, "min_global_score", lambda *_: 1)
-        for _ in range(2):
-            with pytest.raises(StoreError, match="computes a different block at height 5"):
-                resume(cut)
-    assert read_files(cut) == files
-    assert resume(cut).status == "finished"
-    assert audit_run(cut, AuditOptions(copies=(kept,))).findings == ()
-    assert not (cut / "barrier").exists()
+    counts, copied = Counter(), {}
 
+    def count(kind, compute, *arguments):
+        if counts["baselines"] == 3 and not copied:
+            copied.update(counts)
+            shutil.copytree(tmp_path / "whole", tmp_path / "cut")
+        counts[kind] += 1
+        return compute(*arguments)
 
-def test_a_run_is_resumed_after_a_power_failure_that_spoiled_its_last_writes(
-    past_barrier: Path, tmp_path: Path
-) -> None:
-    whole = run(load("honest", LATE_BARRIER), tmp_path / "whole")
-    shutil.copytree(past_barrier, tmp_path / "cut")
-    flushed = json.loads((tmp_path / "cut" / "barrier.json").read_bytes())["segments"]
-    for name, size in flushed.items():
-        segment = tmp_path / "cut" / "ledger" / name
-        content = segment.read_bytes()
-        assert len(content) > size + 100
-        segment.write_bytes(content[:size] + bytes(100) + content[size + 100 :])
-        for note in ("checkpoint", "checkpoints/00000006.note"):
-            (segment.parent / note).write_bytes(b"")
-    resumed = resume(tmp_path / "cut").facts
-    assert (resumed.chain_head, resumed.trace_digest) == (
-        whole.facts.chain_head,
-        whole.facts.trace_digest,
+    for kind, (module, name) in WORK.items():
+        monkeypatch.setattr(module, name, partial(count, kind, getattr(module, name)))
+    settings = (
+        "rounds=2",
+        "hospitals=4",
+        "model={kind: mlp, hidden: [64]}",
+        "signature=Ed25519",
+        "selection={}",
     )
-    assert tclearn.audit(tmp_path / "cut").judgement is Judgement.VALID
+    scenario = load("fedavg", (*settings, "proof.norm_bound=1", "training.epochs=1"))
+    monkeypatch.setattr(baselines, "_make_cache_key", lambda *_: None)
+    whole = run(scenario, tmp_path / "whole").facts
+    kept, blobs = (
+        {path.name for path in (tmp_path / "cut").glob(pattern)}
+        for pattern in ("unfinished/work/*", "blobs/*/*/*")
+    )
+    assert len(kept) > 8
+    assert not kept & blobs
+    assert (tmp_path / "cut/unfinished").stat().st_mode & 0o077 == 0
+
+    left = counts - Counter(copied)
+    counts.clear()
+    resumed = resume(tmp_path / "cut").facts
+    assert copied.keys() == WORK.keys()
+    assert counts == left == {"baselines": left["baselines"]}
+    assert resumed == whole
+    assert not (tmp_path / "cut/unfinished").exists()
+
+
+def test_the_number_of_workers_may_change_between_attempts(selecting, tmp_path):
+    cut = shutil.copytree(selecting / "cut", tmp_path / "cut")
+    resumed = resume(cut, engine=EngineChoice(workers=2))
+    assert resumed.facts == read_summary(selecting / "whole")
+
+
+PRETRAINED = """
+from pathlib import Path
+
+import torch
+
+
+class Model(torch.nn.Linear):
+    def __init__(self, inputs, classes):
+        super().__init__(inputs, classes)
+        self.load_state_dict(torch.load(Path(__file__).with_name("weights.pt")))
+"""
+
+
+def test_other_pretrained_weights_are_other_work(tmp_path):
+    (tmp_path / "net.py").write_text(PRETRAINED)
+    torch.save(torch.nn.Linear(30, 2).state_dict(), tmp_path / "weights.pt")
+    model = f"model={{kind: module, file: {json.dumps(str(tmp_path / 'net.py'))}}}"
+    scenario = load(
+        "fedavg", ("rounds=1", "hospitals=4", model, "training.server={}", "selection={}", *CHEAPER)
+    )
+    with code_allowed(True):
+        out = stopped_after(tmp_path / "run", scenario, events=1).path
+        assert find_earlier_run(out, scenario).status == "interrupted"
+        torch.save(torch.nn.Linear(30, 2).state_dict(), tmp_path / "weights.pt")
+        with pytest.raises(StoreError, match="another scenario, seed or input file"):
+            find_earlier_run(out, scenario)
 
 
 def test_a_resume_that_fails_says_so_and_can_be_tried_again(tmp_path: Path) -> None:
-    settings = ("rounds=4", "faults=[]", *CHEAPER, "ledger.barrier_every=2")
+    settings = ("rounds=4", "faults=[]", *CHEAPER)
     stopped_after(tmp_path, load("quickstart", settings), events=900)
     metrics = tmp_path / "metrics"
     for table in metrics.iterdir():
@@ -161,16 +221,6 @@ def test_a_resume_that_fails_says_so_and_can_be_tried_again(tmp_path: Path) -> N
     assert (failed.status, failed.reason is not None) == ("failed", True)
     metrics.unlink()
     assert resume(tmp_path).status == "finished"
-
-
-def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_path, monkeypatch):
-    settings = ("rounds=4", "faults=[]", *CHEAPER, "ledger.barrier_every=2")
-    stopped_after(tmp_path, load("quickstart", settings), events=100)
-    # Installing the version that began it would not help, so that must not be the advice.
-    monkeypatch.setattr("tclearn.simulation.runs.writing.resuming.written_by", lambda *_: False)
-    with pytest.raises(StoreError, match="stopped before its first resume point; run it again"):
-        resume(tmp_path)
-    assert read_summary(tmp_path).status == "interrupted"
 
 
 QUICK = ("masked-round", "masked-cheat", "consent-withdrawn", "selection")
@@ -192,23 +242,16 @@ SHORTER = {
     "one-stops-all": ("rounds=6", *CHEAPER),
     "scanners": ("rounds=3", *CHEAPER),
 }
-"""Barriers change a run's times and hashes, so a scenario's shared run is no reference here."""
 
 
 @pytest.mark.campaign
 @pytest.mark.parametrize("name", [each.name for each in library()] if CAMPAIGN else QUICK)
 def test_a_scenario_of_the_library_is_resumed_to_the_same_end(tmp_path: Path, name: str) -> None:
-    try:
-        scenario = load(name, [*SHORTER.get(name, CHEAPER), "ledger.barrier_every=2"])
-    except ScenarioError as error:
-        if "cannot have resume points" not in str(error):
-            raise
-        pytest.skip("it cannot have barriers")
-    whole = run_with_copy(scenario, tmp_path / "whole", tmp_path / "cut", height=3).facts
-    if not (tmp_path / "cut" / "barrier.json").exists():
-        pytest.skip("it stops before its first barrier")
+    scenario = load(name, SHORTER.get(name, CHEAPER))
+    whole = run_with_copy(scenario, tmp_path / "whole", tmp_path / "cut", height=2).facts
+    if not (tmp_path / "cut").exists():
+        pytest.skip("it halts before its second block")
     resumed = resume(tmp_path / "cut").facts
-    assert resumed.resumed_at == (2,)
     assert (resumed.replicas, resumed.trace_digest) == (whole.replicas, whole.trace_digest)
     verdicts = [
         {key: one.verdict for key, one in each.verdicts.items()} for each in (resumed, whole)
@@ -219,11 +262,11 @@ def test_a_scenario_of_the_library_is_resumed_to_the_same_end(tmp_path: Path, na
 
 def test_a_run_with_downlinks_and_tcp_resumes_with_the_same_trace(tmp_path):
     settings = (
-        *("rounds=5", "hospitals=4", "model=logistic", "ledger.barrier_every=2", *CHEAPER),
+        *("rounds=5", "hospitals=4", "model=logistic", *CHEAPER),
         "network={uplink: 2 Mbit/s, downlink: 1 Mbit/s, tcp: true}",
         "faults=[{kind: crash, hospital: 4, at: 300 ms, recover: 2 s}]",
     )
     whole, cut = tmp_path / "whole", tmp_path / "cut"
     run_with_copy(load("fedavg", settings), whole, cut, height=3)
-    assert resume(cut).facts.resumed_at == (2,)
+    assert resume(cut).status == "finished"
     assert (cut / "trace.jsonl").read_bytes() == (whole / "trace.jsonl").read_bytes()

@@ -69,7 +69,7 @@ def test_proofs_draw_from_the_secret(tmp_path, monkeypatch, name):
 def runs(tmp_path_factory):
     """A folder with a private run, `whole`, and what a kill left of it, `cut`."""
     folder = tmp_path_factory.mktemp("secret")
-    scenario = load("private", [*RANDOM, "rounds=3", "ledger.barrier_every=2"])
+    scenario = load("private", [*RANDOM, "rounds=3"])
     return run_with_copy(scenario, folder / "whole", folder / "cut", height=3), folder
 
 

@@ -37,7 +37,7 @@ def check_reproduced(out):
 def test_a_crash_and_a_loop_with_state_give_one_chain_if_resumed_or_in_workers(tmp_path):
     loop = f"training.loop={written(tmp_path, 'loop.py', REMEMBERING)}"
     with allowed():
-        scenario = seven(*SMALL, WIDE, loop, FAULTS, "training.epochs=1", "ledger.barrier_every=3")
+        scenario = seven(*SMALL, WIDE, loop, FAULTS, "training.epochs=1")
         whole = run_with_copy(scenario, tmp_path / "whole", tmp_path / "cut", height=5)
         assert "too-far" in set(whole.verdicts.reason)
         assert whole.updates.kept_share.iloc[-1] < 1

@@ -117,15 +117,13 @@ def test_an_estimate_from_a_slow_start_is_revised(machine, tmp_path):
     assert [each.partition(":")[0] for each in machine.said] == ["estimate", "revised estimate"]
 
 
-@pytest.mark.parametrize(("keys", "barrier", "third_round"), [({}, 2, 3), (MASKED, 5, 7)])
-def test_a_resumed_run_estimates_from_its_own_first_round(
-    machine, tmp_path, keys, barrier, third_round
-):
+@pytest.mark.parametrize(("keys", "third_round"), [({}, 3), (MASKED, 7)])
+def test_a_resumed_run_estimates_from_its_own_first_round(machine, tmp_path, keys, third_round):
     def fail(row):
-        if row.height == third_round:
+        if row.round_count == 2:
             raise KeyboardInterrupt
 
-    scenario = SMALL | keys | {"training": FEDAVG, "ledger": {"barrier_every": barrier}}
+    scenario = SMALL | keys | {"training": FEDAVG}
     folder = tmp_path / "run"
     with pytest.raises(KeyboardInterrupt):
         run(parse(json.dumps(scenario), "small.yaml"), folder, fail)

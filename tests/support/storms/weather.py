@@ -32,7 +32,6 @@ CHANCES = {
     "cut": 0.7,  # correct hospitals are down, or do not hear each other
     "loss": 0.25,  # what is cut off is lost, and not only late
     "empty": 0.1,  # an empty slot precedes the storm
-    "barrier": 0.25,
     "poison": 0.08,
     "masks": 0.04,
     "evidence": 0.1,  # hospitals also convict and cosign
@@ -199,8 +198,6 @@ def found(weather):
     elif "poison" in weather.features:
         poisoners = sorted({"hospital-1", *liars})
         keys["faults"].append({"kind": "poison", "hospital": poisoners, "attack": "nan"})
-    if "barrier" in weather.features:
-        keys["ledger"] = {"barrier_every": 1}
     if "masks" in weather.features:
         keys["training"]["scheme"] = "fedavg"
         keys |= {"proof": {"norm_bound": 1.0}, "protection": {"aggregation": "masking"}}

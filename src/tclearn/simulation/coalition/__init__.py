@@ -14,9 +14,8 @@ Each subpackage imports only later ones:
     wire         messages, signatures, ciphertexts, blocks
 
 `costs.py` gives each computation its simulated time, from the operations that
-`fl/models/operations.py` counts. `workers.py` runs computations side by side. `barriers.py` says
-when a resume point is passed, `keys.py` derives all keys from the run's secret, and `sites.py`
-finds the test patients of each site.
+`fl/models/operations.py` counts. `workers.py` runs computations side by side. `keys.py` derives
+all keys from the run's secret, and `sites.py` finds the test patients of each site.
 
 Terms: a *slot* is the decision on one block, and a *round* is one step of learning. The leader of a
 slot sends a *draft*, the proposed block with its files, whose subject is the *candidate*. The
@@ -25,6 +24,5 @@ set, L a hospital's local validation set, and T the test set.
 
 A *notice* is a governance request, such as to join or to roll back a model. A hospital's *replica*
 is its copy of the ledger, and its *incarnation* is its state from a start to the next crash. The
-*observer* collects results from outside the hospitals, and never influences them. A *barrier* is a
-block height from which a killed run can be resumed.
+*observer* collects results from outside the hospitals, and never influences them.
 """

@@ -249,7 +249,7 @@ class Summary:
     records: Annotated[RecordsResult | None, DependsOn.BLOCKS] = None
     """The gain from arrivals and the cost of unlearning, if the scenario has either."""
     resumed_at: Annotated[tuple[int, ...] | None, DependsOn.BLOCKS] = None
-    """The heights from which the run was resumed."""
+    """In older runs with resume points: the heights from which the run was resumed."""
     resumed_in: Annotated[tuple[Mapping[str, str], ...] | None, DependsOn.PROCESS] = None
     """The environments in which the run was resumed, other than `environment`."""
     shared: Annotated[bool | None, DependsOn.INPUTS] = None

@@ -11,42 +11,35 @@ from pydantic import TypeAdapter, ValidationError
 
 from tclearn.config.errors import sanitise_input
 from tclearn.config.scenario import Scenario
-from tclearn.crypto.digest import digest
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.format.versions import CURRENT
 from tclearn.loading.pinned_files import checkpoints_unchanged
-from tclearn.loading.scenario import committed_scenario_digest
 from tclearn.osutil.directories import REMEDY, ResultDirectory, iter_numbered_paths
 from tclearn.simulation.runs.reading.anchoring import ANCHOR_SUFFIX
+from tclearn.simulation.runs.stored.same_work import digest_weights, digest_work
 
 from ..errors import StudyError
 from ..execution.cell import software_versions
-from ..storage.identity import differences, digest_tasks
+from ..storage.identity import differences
 from ..storage.store import THRESHOLD_FILE, read_json
-from .designs import design_model_study, plan_study
 from .result import FaultTolerance
 
 RECORD_FILE: Final = "measurement.json"
 """The scenario's digest, the options and the versions on which a measurement depends."""
 FORK_FOLDER: Final = "fork"
 
-_LABEL: Final = "tclearn/threshold/v1"
-
 
 def describe_measurement(
     scenario: Scenario, margin: str, seeds: int | None, *, quick: bool
 ) -> dict[str, Any]:
     """Return the content of `RECORD_FILE`. Files count by their contents, not by their paths."""
-    # The digest of a study's task adds the weights that a custom model loads.
     with checkpoints_unchanged():
-        task_digests = digest_tasks(plan_study(design_model_study(scenario, (), "0 %", 1)))
-    scenario_digest = committed_scenario_digest(scenario, CURRENT.number)
+        identity = digest_work(scenario, digest_weights(scenario))
     return {
         "environment": software_versions("learning"),
         "margin": float(margin.removesuffix("%")),
         "seeds": seeds,
         "quick": quick,
-        "scenario": digest(_LABEL, [scenario_digest, task_digests]).hex(),
+        "scenario": identity.hex(),
     }
 
 

@@ -7,6 +7,5 @@ says why a slot was lost. The tests in `tests/relations/` give each number a sec
 The *observers* are these monitors: they see everything, and influence nothing. Hospitals report
 events to `run_monitor.py`, through methods that are named after the event, such as `submitted` or
 `appended`. An *instance* is a hospital or its Byzantine twin, and a *replica* is its copy of the
-ledger. A slot is *lost* if it ends without an accepted block. A *barrier* is a point from which a
-killed run can be resumed.
+ledger. A slot is *lost* if it ends without an accepted block.
 """

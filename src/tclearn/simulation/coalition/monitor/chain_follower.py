@@ -5,9 +5,8 @@ hospital recorded it. In a fork, the blocks of all branches are announced; the r
 come from the one branch that leads to the scored replica's head.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
-from itertools import islice
 from typing import Final, Protocol, TypeAlias
 
 from tclearn.config.faults import hospital_of
@@ -36,7 +35,7 @@ class FollowedBlock:
     """The block's round, and the simulated time from the record of its parent to its own. The
     dates in blocks would not do, because that of an empty block lags behind the clock."""
     time_us: int
-    """The end of the block's span or, if a resumed run has read the block again, its date."""
+    """The end of the block's span."""
     honest_us: int
     """The time at which a non-Byzantine hospital, even a silent one, first had the block."""
     has_rival_block: bool
@@ -72,8 +71,6 @@ class ChainFollower:
         """The parent of each announced block."""
         self._times_us: dict[Digest, int] = {}
         """The end of each announced block's span, in order."""
-        self._saved_count = 0
-        """The number of entries at the start of `_times_us` that barriers have saved."""
         self._height = 0
         """The greatest height that has been announced, on any branch."""
         self._waiting: dict[Digest, _Appended] = {}
@@ -104,12 +101,12 @@ class ChainFollower:
     def _announce(self, block: Block, before: ChainState, after: ChainState, time_us: int) -> None:
         self._waiting.pop(after.head, None)
         self._parents[after.head] = before.head
-        end_us = self._times_us.setdefault(after.head, time_us)
+        self._times_us[after.head] = time_us
         followed = FollowedBlock(
             block=block,
             before=before,
             after=after,
-            span=Span(before.round_count + 1, self._times_us.get(before.head, 0), end_us),
+            span=Span(before.round_count + 1, self._times_us.get(before.head, 0), time_us),
             time_us=time_us,
             honest_us=self._honest_us.pop(after.head, time_us),
             has_rival_block=after.height <= self._height,
@@ -126,16 +123,3 @@ class ChainFollower:
             branch.append(head)
             head = self._parents[head]
         return branch[::-1]
-
-    def export_new(self) -> dict[str, int]:
-        """Return the times of the blocks since the last call, which no ledger holds."""
-        self.flush()
-        unsaved = islice(self._times_us.items(), self._saved_count, None)
-        self._saved_count = len(self._times_us)
-        return {head.hex(): time_us for head, time_us in unsaved}
-
-    def restore(self, saved: Mapping[str, int]) -> None:
-        """Add what `export_new` has returned."""
-        for head, time_us in dict(saved).items():
-            self._times_us[Digest(bytes.fromhex(head))] = int(time_us)
-        self._saved_count = len(self._times_us)

@@ -5,8 +5,7 @@ pairwise seeds and the shares dealt to them. An honest update is exposed if all 
 recovered sums differ in that update alone. `opening` compares each total of an accepted model with
 the integers that its authors trained.
 
-A resumed run does not check again what was revealed before it was killed. Source:
-docs/spec/secure-aggregation.md.
+Source: docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Collection, Iterator, Mapping

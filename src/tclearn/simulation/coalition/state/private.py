@@ -37,9 +37,9 @@ class OwnDisk:
         """The models and proofs that ledgers name; a run stores them once for all hospitals."""
         return self._directory.models
 
-    def check_repeated(self, block: Block) -> None:
-        """After resuming, check that a recomputed block equals the one recorded earlier."""
-        self._directory.check_repeated(self._instance, block)
+    def recall_block(self, block: Block) -> Block:
+        """The block as this instance signed it before the run was interrupted, if it did."""
+        return self._directory.recall_block(self._instance, block)
 
     def keep_record_list(self, record_list: RecordList) -> None:
         """Replace the list that opens the instance's last commitment to records."""

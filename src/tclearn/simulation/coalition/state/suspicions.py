@@ -1,7 +1,7 @@
 """The hospitals whose silence has lost masked rounds, as one hospital has seen it.
 
 Silence cannot be proven, so a suspicion is private and convicts nobody. It only guides this
-hospital when it leads. It is kept on disk, or every barrier would give a saboteur a fresh start.
+hospital when it leads. It is kept on disk, or every crash would give a saboteur a fresh start.
 
 Source: docs/spec/secure-aggregation.md, progress.
 """
@@ -59,7 +59,7 @@ class Suspicions(Guard):
         Raises:
             StoreError: Another guard has locked it, or it is damaged.
         """
-        super().__init__(path, _FORMAT, durable=False)  # the barrier flushes its copy
+        super().__init__(path, _FORMAT, durable=False)
         suspicions: list[_Suspicion] = []
         with self._journal.changing():
             self._journal.replay(lambda value: suspicions.append(_SUSPICION.read(value)))

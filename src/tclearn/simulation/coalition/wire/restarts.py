@@ -1,28 +1,38 @@
-"""Draws the fresh nonce that all signatures cover after a resume point (`ledger.format.restart`).
+"""Draws the nonce that the signatures of a slot cover (`ledger.format.restart`).
 
-The nonces come from the operating system, so that no two continuations of a run share them, and
-signatures from one cannot be used in another. They appear only in signatures and seals, and never
-in a block's core or in the trace, so results remain reproducible.
+Only a stored run with custom code or on a GPU has nonces, because two resumed copies of it may
+compute different blocks. The nonces come from the operating system, so the copies share only those
+of the blocks that they both started with. They appear only in signatures and seals, and take no
+simulated time or traffic, so they change no result.
 """
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import fields, replace
+from functools import lru_cache
 from secrets import token_bytes
+from typing import Any, TypeVar
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest
+from tclearn.crypto.errors import EncodingError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.possession import prove_possession
 from tclearn.crypto.keys.signature import PrivateKey
-from tclearn.ledger.format.block import Block, launch_id
+from tclearn.ledger.errors import Violation
+from tclearn.ledger.evidence.files import Evidence, SignedUpdate, decode_evidence, encode_evidence
+from tclearn.ledger.format.block import Block, decode_block, encode_block, launch_id
 from tclearn.ledger.format.restart import count_barriers, derive_signing_id, follows_barrier
 from tclearn.ledger.format.seal import NodeSeal, Restart
 from tclearn.ledger.membership import Membership
+
+_Part = TypeVar("_Part", bound=Evidence | SignedUpdate)
 
 NonceOf = Callable[[int], Digest | None]
 """Gives the restart nonce of a slot."""
 
 
 def no_nonce(_slot: int) -> None:
-    """The `NonceOf` of a run without barriers."""
+    """The `NonceOf` of a run without nonces."""
 
 
 class Restarts:
@@ -32,22 +42,23 @@ class Restarts:
     key that it takes part. It therefore holds these keys, and signs nothing else with them.
     """
 
-    def __init__(self, genesis: Block, witness_keys: Mapping[NodeId, PrivateKey]) -> None:
+    def __init__(
+        self,
+        genesis: Block,
+        witness_keys: Mapping[NodeId, PrivateKey],
+        recorded: Mapping[int, Digest],
+    ) -> None:
+        """`recorded` has the nonce of each slot that an interrupted attempt has decided."""
         self._launch = genesis.seal.launch
         self._launch_id = launch_id(genesis)
         self._witness_keys = witness_keys
-        self._nonces: dict[int, Digest] = {}
+        self._nonces = {count_barriers(self._launch, slot): recorded[slot] for slot in recorded}
         """The nonces, by the number of barriers that precede their slots."""
         self._proofs: dict[tuple[Digest, NodeId], bytes] = {}
-        """The proofs of possession of the last barrier; every hospital asks for the same."""
-
-    def remember(self, block: Block) -> None:
-        """Take the nonce of a block from before a resumption, for hospitals that lag behind."""
-        if (nonce := block.seal.nonce) is not None:
-            self._nonces[count_barriers(self._launch, block.core.slot)] = nonce
+        """The proofs of possession under the last nonce; every hospital asks for the same."""
 
     def nonce_of(self, slot: int) -> Digest | None:
-        """The nonce of a slot; None up to the first barrier."""
+        """The nonce of a slot; None in the first, and in a run without nonces."""
         count = count_barriers(self._launch, slot)
         if count and count not in self._nonces:
             self._nonces[count] = Digest(token_bytes(DIGEST_SIZE))
@@ -68,3 +79,46 @@ class Restarts:
         if (scope, node) not in self._proofs:
             self._proofs[scope, node] = prove_possession(self._witness_keys[node], scope, node)
         return NodeSeal(node, self._proofs[scope, node])
+
+
+# The exchange of a nonce is not simulated, so it takes neither bytes nor time.
+
+
+def without_restart(block: Block) -> Block:
+    """A block as it would be in a run without nonces."""
+    return Block(block.core, replace(block.seal, restart=None))
+
+
+def count_sent_bytes(sent: tuple[bytes, tuple[bytes, ...]]) -> int:
+    """The size of a block's payload and its files on the wire."""
+    payload, files = sent
+    count_bytes: Callable[[bytes], int] = len
+    with suppress(Violation):  # a liar may send any bytes
+        block, _ = decode_block(payload)
+        if block.seal.restart is not None:
+            payload = encode_block(without_restart(block))
+        if block.seal.exhibit is not None:
+            count_bytes = count_evidence_bytes
+    return len(payload) + sum(map(count_bytes, files))
+
+
+@lru_cache(maxsize=4)  # a proposal goes to every hospital
+def count_evidence_bytes(file: bytes) -> int:
+    """The size of a file of evidence on the wire."""
+    try:
+        return len(encode_evidence(_without_nonces(decode_evidence(file))))
+    except (EncodingError, Violation):
+        return len(file)
+
+
+def _without_nonces(evidence: _Part) -> _Part:
+    changes: dict[str, Any] = {}
+    for field in fields(evidence):
+        part = getattr(evidence, field.name)
+        if field.name == "restart_nonce":
+            changes[field.name] = None
+        elif isinstance(part, Block):
+            changes[field.name] = without_restart(part)
+        elif isinstance(part, SignedUpdate):
+            changes[field.name] = _without_nonces(part)
+    return replace(evidence, **changes)

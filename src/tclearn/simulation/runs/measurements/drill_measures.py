@@ -1,4 +1,4 @@
-"""Measures a run's recalls of harmful models, from its files, which survive a resumption.
+"""Measures a run's recalls of harmful models, from its files.
 
 A *recall* rolls the model back to an earlier version. Measuring it like a fire drill shows how soon
 the alarm came after the attack began, and what the rollback cost or repaired.

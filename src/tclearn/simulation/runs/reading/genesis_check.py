@@ -16,6 +16,7 @@ from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.genesis import QUORUM_SETS, Genesis, run_digest
 from tclearn.loading.scenario import committed_scenario_digest
 
+from ...coalition.learning.setup.precision import is_built_in_on_cpu
 from .genesis_values import describe_value, split_value
 
 _OF_THE_WRITER: Final = "It describes the program that wrote the run, which no scenario fixes."
@@ -87,6 +88,8 @@ def find_contradictions(scenario: Scenario, rebuilt: Genesis, block: Block) -> l
     launch = block.seal.launch
     if launch is not None and recorded.format.has_restarts:
         planned = scenario.ledger.barrier_every
+        if planned is None and launch.barrier_every == 1 and not is_built_in_on_cpu(scenario):
+            planned = 1  # see `launch_with_nonces`
         contradictions += _compare("barrier_every", planned, launch.barrier_every)
     return contradictions
 

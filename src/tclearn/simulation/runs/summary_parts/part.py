@@ -26,7 +26,7 @@ class Detail(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class WireBytes:
-    """The bytes of a run's encrypted messages; a resumed run counts from its resumption."""
+    """The bytes of a run's encrypted messages."""
 
     sent: int
     """All bytes that were sent."""

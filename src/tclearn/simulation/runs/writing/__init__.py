@@ -2,6 +2,6 @@
 
 Start with `running.py`. `estimate.py` predicts the disk space of a run, and `time_left.py` its real
 time. `worker_choice.py` decides how many workers of `osutil/engines/` it gets. `measuring.py`
-writes the tables and builds the summary. `resuming.py` and `rehearsal.py` check that an interrupted
-run can be resumed.
+writes the tables and builds the summary. `resuming.py` checks that an interrupted run can be
+resumed.
 """

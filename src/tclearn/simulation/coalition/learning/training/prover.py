@@ -6,9 +6,14 @@ from functools import partial
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.rng import Secret
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.encoding import Value
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import Opening, Params, commit
 from tclearn.crypto.norm_proof.commitment import commit_payload
 from tclearn.crypto.norm_proof.residues import Ints
+from tclearn.fl.kept_work import Form, remember
+from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext, mask_update
@@ -71,8 +76,19 @@ class Prover:
         commitment = self._data.commit_to_records()
 
         def prove() -> ProvenUpdate:
-            proven = prove_update(
-                rule, integers, author, update.sample_count, place, secrets, encode, self._commit
+            proven = remember(
+                Form(_write_proven, partial(_read_proven, author, update.sample_count)),
+                lambda: ["proof", *self._describe(update, place)],
+                lambda: prove_update(
+                    rule,
+                    integers,
+                    author,
+                    update.sample_count,
+                    place,
+                    secrets,
+                    encode,
+                    self._commit,
+                ),
             )
             return replace(proven, entry=replace(proven.entry, data=commitment))
 
@@ -90,12 +106,32 @@ class Prover:
         commitment = self._data.commit_to_records()
 
         def mask() -> MaskedContribution:
-            masked = mask_update(
-                rule, threshold, integers, update.sample_count, place, keys, secrets, self._commit
+            masked = remember(
+                Form(
+                    _write_masked, partial(_read_masked, keys.node, update.sample_count, place.slot)
+                ),
+                lambda: ["masking", keys.since, threshold, *self._describe(update, place)],
+                lambda: mask_update(
+                    rule,
+                    threshold,
+                    integers,
+                    update.sample_count,
+                    place,
+                    keys,
+                    secrets,
+                    self._commit,
+                ),
             )
             return replace(masked, entry=replace(masked.entry, data=commitment))
 
         return mask
+
+    def _describe(self, update: TrainedUpdate, place: UpdateContext) -> list[Value]:
+        """What can differ between two proofs of one run; the randomness names the instance."""
+        _, integers, secrets = self._inputs(update, place)
+        position = [place.parent, place.base, place.direction or b""]
+        is_honest = self._commit is commit
+        return [*secrets, *position, sha256(integers.tobytes()), update.sample_count, is_honest]
 
     def _inputs(
         self, update: TrainedUpdate, place: UpdateContext
@@ -105,6 +141,27 @@ class Prover:
         if norm is None or update.integers is None:
             raise SimulationError("expected a coalition that proves norms")
         return norm.rule, update.integers, self._randomness.for_proof(place.slot)
+
+
+def _write_proven(proven: ProvenUpdate) -> list[bytes]:
+    return [proven.entry.update, proven.proof, proven.payload]
+
+
+def _read_proven(author: NodeId, sample_count: int, parts: Sequence[bytes]) -> ProvenUpdate:
+    update, proof, payload = parts
+    entry = UpdateEntry(author, Digest(update), sample_count, sha256(proof))
+    return ProvenUpdate(entry, proof, payload)
+
+
+def _write_masked(masked: MaskedContribution) -> list[bytes]:
+    return [masked.entry.update, masked.proof, masked.payload, masked.pledge, masked.response]
+
+
+def _read_masked(
+    author: NodeId, sample_count: int, slot: int, parts: Sequence[bytes]
+) -> MaskedContribution:
+    proven, (pledge, response) = _read_proven(author, sample_count, parts[:3]), parts[3:]
+    return MaskedContribution(slot, proven.entry, proven.proof, pledge, proven.payload, response)
 
 
 def commit_widely(params: Params, values: Ints, randomness: bytes) -> Opening:

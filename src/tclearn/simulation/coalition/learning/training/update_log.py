@@ -3,11 +3,9 @@
 Only the observer uses it. It is not part of any message, trace or ledger.
 """
 
-from collections.abc import Iterable
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import dataclass, field, replace
 from enum import StrEnum, unique
 from types import MappingProxyType
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -98,7 +96,7 @@ def postpones_round(core: Core) -> bool:
     return not isinstance(core.body, ModelCandidate | CollectionCandidate | None)
 
 
-_Name = tuple[int, str]
+_Name = tuple[int, UpdateEntry]
 """The slot of an update, and a text that identifies its entry."""
 _Submission = tuple[int, str]
 """The slot of an update, and the instance that sent it."""
@@ -108,16 +106,14 @@ class UpdateLog:
     """Collects the updates that are submitted during a run."""
 
     def __init__(self) -> None:
-        self._submitted: dict[_Submission, tuple[str, Origin]] = {}
-        """The text that identifies each update's entry, and its origin without the integers."""
+        self._submitted: dict[_Submission, tuple[UpdateEntry, Origin]] = {}
+        """Each update's entry, and its origin without the integers."""
         self._refused: dict[_Name, set[str]] = {}
         """The instances that found an update's proof invalid."""
         self._outcomes: dict[_Name, UpdateOutcome] = {}
         """The outcome of each update that a block lists; any other update was left out."""
         self._weights: dict[_Name, float | None] = {}
         """The weight of each update in its candidate; None if the rules have reported none."""
-        self._unsaved: set[_Submission] = set()
-        """The keys of `_submitted` that have changed since the last `export_new`."""
         self._postponed_slots: set[int] = set()
         """The slots in which, on some branch, another block took the place of a round."""
         self._collected = 0
@@ -125,12 +121,11 @@ class UpdateLog:
 
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """Record an update; one that is recomputed after a crash replaces the first."""
-        self._submitted[slot, instance] = _identify(entry), replace(origin, integers=None)
-        self._unsaved.add((slot, instance))
+        self._submitted[slot, instance] = entry, replace(origin, integers=None)
 
     def refused(self, instance: str, slot: int, entry: UpdateEntry) -> None:
         """Record that an instance found a proof invalid."""
-        self._refused.setdefault((slot, _identify(entry)), set()).add(instance)
+        self._refused.setdefault((slot, entry), set()).add(instance)
 
     def recorded(self, block: Block, weights: UpdateWeights = MappingProxyType({})) -> None:
         """Record the outcome of the updates in a block's candidate, and their weights."""
@@ -144,27 +139,11 @@ class UpdateLog:
             outcome = UpdateOutcome.ACCEPTED if is_accepted else UpdateOutcome.REJECTED
             slot = block.core.slot if body.collection is None else self._collected
             for entry in body.updates:
-                self._outcomes[slot, _identify(entry)] = outcome
-                self._weights[slot, _identify(entry)] = weights.get(entry.author)
+                self._outcomes[slot, entry] = outcome
+                self._weights[slot, entry] = weights.get(entry.author)
             for entry in body.left_out:
                 if entry.author in body.outranked:
-                    self._outcomes[slot, _identify(entry)] = UpdateOutcome.OUTRANKED
-
-    def export_new(self) -> list[Any]:
-        """The updates since the last call, as JSON values; the ledger has their outcomes."""
-        saved = []
-        for slot, instance in sorted(self._unsaved):
-            entry, origin = self._submitted[slot, instance]
-            refused_by = sorted(self._refused.get((slot, entry), ()))
-            saved.append((slot, instance, entry, asdict(origin), refused_by))
-        self._unsaved.clear()
-        return saved
-
-    def restore(self, saved: Iterable[Any]) -> None:
-        """Add the updates that `export_new` has returned."""
-        for slot, instance, entry, origin, refused_by in saved:
-            self._submitted[int(slot), str(instance)] = entry, Origin(**origin)
-            self._refused[slot, entry] = set(refused_by)
+                    self._outcomes[slot, entry] = UpdateOutcome.OUTRANKED
 
     def rows(self) -> tuple[UpdateRow, ...]:
         """One row per update, by round and name."""
@@ -180,7 +159,7 @@ class UpdateLog:
             slot=slot,
             instance=instance,
             origin=origin,
-            row_count=_read_row_count(entry),
+            row_count=entry.sample_count,
             refused_by=tuple(sorted(self._refused.get(name, ()))),
             fate=UpdateOutcome.OUTRANKED if is_dropped else outcome,
             # After a fork, another branch may have used the update.
@@ -188,14 +167,3 @@ class UpdateLog:
             weight=weight,
             dropped_from=outcome if is_dropped else None,
         )
-
-
-def _identify(entry: UpdateEntry) -> str:
-    proof = "" if entry.proof is None else entry.proof.hex()
-    return f"{entry.author} {entry.update.hex()} {entry.sample_count} {proof}"
-
-
-def _read_row_count(identity: str) -> int:
-    """The row count in a result of `_identify`, which is all that a resume point saves."""
-    _author, _update, row_count, _proof = identity.rsplit(" ", 3)
-    return int(row_count)

@@ -1,0 +1,135 @@
+"""Keeps the results of long computations, so that a resumed run need not repeat them.
+
+    score = remember(JSON, lambda: ["loss", name_weights(weights), name_samples(samples)], compute)
+
+A result is found by the inputs that distinguish it within one run. Outside of `keeping`, as in
+studies and audits, nothing is kept and everything is computed. Results are plain bytes and never
+pickles, because reading a run must not execute code.
+"""
+
+import hashlib
+import json
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from typing import Any, Final, Generic, Protocol, TypeAlias, TypeVar
+from weakref import WeakKeyDictionary
+
+import torch
+from safetensors.torch import load
+
+from tclearn.crypto.digest import Digest, digest, sha256
+from tclearn.crypto.encoding import Value
+
+from .data import Samples, samples_digest
+from .models.model import Weights, to_bytes
+
+_Result = TypeVar("_Result")
+
+Inputs: TypeAlias = Callable[[], Value]
+"""Describes a computation by its kind and its inputs; it is called only if results are kept."""
+
+
+class Store(Protocol):
+    """Results by the digest of their inputs. Any thread may call it."""
+
+    def read(self, key: Digest) -> Sequence[bytes] | None:
+        """A result of an earlier attempt; None if it is missing or damaged."""
+        ...
+
+    def write(self, key: Digest, parts: Sequence[bytes]) -> None:
+        """Keep a result for later attempts."""
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class Form(Generic[_Result]):
+    """How a kind of result is stored."""
+
+    write: Callable[[_Result], Sequence[bytes]]
+    """Gives the parts of a result. A file that a ledger may name should be a part of its own."""
+    read: Callable[[Sequence[bytes]], _Result]
+    """Gives back exactly the result that was written."""
+
+
+JSON: Final[Form[Any]] = Form(
+    lambda value: [json.dumps(value).encode()], lambda parts: json.loads(parts[0])
+)
+"""The form of numbers, lists and None."""
+
+
+def _read_tensors(part: bytes) -> Weights:
+    # Copies are aligned like the originals, on which the last bits of some kernels depend.
+    return {name: tensor.clone() for name, tensor in sorted(load(part).items())} if part else {}
+
+
+TENSORS: Final[Form[Sequence[Weights]]] = Form(
+    lambda groups: [to_bytes(tensors) if tensors else b"" for tensors in groups],
+    lambda parts: [_read_tensors(part) for part in parts],
+)
+"""The form of several mappings of tensors, such as models."""
+
+_STORE: Final[ContextVar[Store | None]] = ContextVar("kept_work", default=None)
+_SAMPLE_NAMES: Final[WeakKeyDictionary[Samples, Digest]] = WeakKeyDictionary()
+
+
+@contextmanager
+def keeping(store: Store | None) -> Iterator[None]:
+    """Keep the results of this context in a store; None keeps nothing."""
+    token = _STORE.set(store)
+    try:
+        yield
+    finally:
+        _STORE.reset(token)
+
+
+def current_store() -> Store | None:
+    """The store of the innermost `keeping`."""
+    return _STORE.get()
+
+
+class Entry(Generic[_Result]):
+    """The place of one result, for a computation that ends later or in another process."""
+
+    def __init__(self, form: Form[_Result], inputs: Inputs) -> None:
+        self._form = form
+        self._store = _STORE.get()
+        self.key = Digest(b"") if self._store is None else digest("tclearn/work/v1", inputs())
+        """The digest of the inputs; empty if nothing is kept."""
+        self._parts = None if self._store is None else self._store.read(self.key)
+
+    @property
+    def is_kept(self) -> bool:
+        """Whether an earlier attempt has finished the computation."""
+        return self._parts is not None
+
+    def recall_or(self, compute: Callable[[], _Result]) -> _Result:
+        """Return the kept result; if there is none, compute and keep it."""
+        if self._parts is not None:
+            return self._form.read(self._parts)
+        result = compute()
+        if self._store is not None:
+            self._store.write(self.key, self._form.write(result))
+        return result
+
+
+def remember(form: Form[_Result], inputs: Inputs, compute: Callable[[], _Result]) -> _Result:
+    """Return the result that an earlier attempt has kept; otherwise compute and keep it."""
+    return Entry(form, inputs).recall_or(compute)
+
+
+def name_samples(samples: Samples) -> Digest:
+    """The digest of a set, which is computed only once."""
+    if samples not in _SAMPLE_NAMES:
+        patients = b"" if samples.patients is None else samples.patients.tobytes()
+        _SAMPLE_NAMES[samples] = sha256(samples_digest(samples) + patients)
+    return _SAMPLE_NAMES[samples]
+
+
+def name_weights(tensors: Mapping[str, torch.Tensor]) -> Digest:
+    """The digest of the values of some tensors."""
+    state = hashlib.sha256()
+    for name in sorted(tensors):
+        state.update(tensors[name].detach().cpu().reshape(-1).view(torch.uint8).numpy().data)
+    return Digest(state.digest())

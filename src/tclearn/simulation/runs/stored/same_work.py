@@ -1,0 +1,61 @@
+"""Decides whether two scenarios are the same work, for resuming runs, studies and thresholds.
+
+They are if they have the same settings, files and pretrained weights. Files count by their content.
+Descriptions and expectations don't count, and neither does the salt that a stored run draws.
+"""
+
+from dataclasses import replace
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.config.schema.models import ModuleModel
+from tclearn.crypto.digest import Digest, digest, sha256
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.versions import CURRENT
+from tclearn.loading.scenario import committed_scenario_digest
+
+from .recorded import private_lists
+
+_LABEL: Final = "tclearn/work-identity/v1"
+
+
+def digest_work(scenario: Scenario, weights: bytes) -> Digest:
+    """Return the identity of a scenario; `weights` is the result of `digest_weights`.
+
+    Raises:
+        ScenarioError: A file of the scenario cannot be read.
+    """
+    unsalted = scenario.model_copy(update={"salt": None})
+    settings = committed_scenario_digest(unsalted, CURRENT.number)
+    lists = list(private_lists(scenario)) if scenario.withdraw else []
+    return digest(_LABEL, [settings, scenario.data.semantics, lists, weights])
+
+
+def digest_weights(scenario: Scenario) -> bytes:
+    """Build a custom model, and return the digest of its first and frozen weights; else empty.
+
+    Only the model's code knows which files it loads.
+
+    Raises:
+        Error: The data cannot be read, or the model cannot be built.
+    """
+    if not isinstance(scenario.model, ModuleModel):
+        return b""
+    from tclearn.fl.models.frozen import frozen_digest  # loads torch
+    from tclearn.fl.training.numerics import pin
+    from tclearn.loading.data import split_cohort
+
+    from ...coalition.learning.architecture import build_architecture
+    from ...coalition.learning.setup.planning import make_first_file
+
+    pin()
+    model = build_architecture(scenario, split_cohort(scenario))
+    model = replace(model, has_moments=scenario.training.server is not None)
+    return sha256(make_first_file(scenario.seed, model)) + (frozen_digest(model) or b"")
+
+
+def digest_recorded_weights(scenario: Scenario, genesis: Genesis) -> bytes:
+    """What `digest_weights` gave when a run began, whatever its files hold now."""
+    if not isinstance(scenario.model, ModuleModel):
+        return b""
+    return genesis.model.file + (genesis.frozen or b"")
