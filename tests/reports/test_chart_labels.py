@@ -11,6 +11,7 @@ import pytest
 
 from tests.support import damage
 from tests.support.browser import chromium, opened
+from tests.support.legibility import find_label_defects
 from tests.support.places import ROOT
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
@@ -38,44 +39,6 @@ SHOW_ALL = """() => {
     for (const each of document.querySelectorAll("details")) each.open = true;
     for (const each of document.querySelectorAll("[data-choice]")) each.hidden = false;
 }"""
-FIND_DEFECTS = """() => {
-    const defects = [], labels = [];
-    const charts = "svg text, #table-copies :is(th, td)";
-    for (const text of document.querySelectorAll(charts)) {
-        if (!text.checkVisibility({opacityProperty: true, visibilityProperty: true})) continue;
-        const range = document.createRange(), drawing = text.ownerSVGElement;
-        range.selectNodeContents(text);
-        const name = text.textContent.trim();
-        const box = (drawing ? text : range).getBoundingClientRect();
-        if (!name || !box.width) continue;
-        // A line of text has empty space above and below its letters.
-        const isTurned = drawing && Math.abs(text.getScreenCTM().a) < 0.01;
-        const slack = 0.15 * Math.min(isTurned ? box.width : box.height, 14);
-        const [dx, dy] = isTurned ? [slack, 0] : [0, slack];
-        const label = {
-            name,
-            left: box.left + dx, right: box.right - dx,
-            top: box.top + dy, bottom: box.bottom - dy,
-        };
-        labels.push(label);
-        const frame = (drawing ?? text).getBoundingClientRect();
-        const excess = Math.max(
-            frame.left - label.left, label.right - frame.right,
-            frame.top - label.top, label.bottom - frame.bottom,
-        );
-        if (excess > 1) defects.push(`'${name}' leaves its chart by ${Math.round(excess)} px`);
-        if (name.includes("…") && text.closest(".chart")) defects.push(`'${name}' is cut short`);
-    }
-    labels.forEach((one, index) => {
-        for (const other of labels.slice(index + 1)) {
-            const gap = Math.max(one.left - other.right, other.left - one.right);
-            const sharesLine = one.top < other.bottom && other.top < one.bottom;
-            if (sharesLine && gap < 1) defects.push(`'${one.name}' touches '${other.name}'`);
-        }
-    });
-    return {count: labels.length, defects};
-}"""
-"""Examines the text of all drawings, and of the audit's grid of blocks, which is a table."""
 
 
 @pytest.fixture(scope="module")
@@ -105,9 +68,7 @@ def check_labels(browser, tmp_path, request):
                 if folder := os.environ.get("PAGE_PICTURES"):
                     picture = Path(folder) / f"{request.node.name}-{width}.png"
                     found.page.screenshot(path=picture, full_page=True)
-                labels = found.page.evaluate(FIND_DEFECTS)
-                assert labels["count"] > 0
-                defects += [f"at {width} px, {defect}" for defect in labels["defects"]]
+                defects += [f"at {width} px, {defect}" for defect in find_label_defects(found.page)]
         assert not defects, "\n".join(defects)
 
     return check

@@ -172,7 +172,7 @@ def test_equal_lines_all_show() -> None:
     roles: tuple[Role, ...] = ("series-1", "series-2", "series-3")
     lines = tuple(Line(role, (4, 5), (1.0, 2.0), role) for role in roles)
     chart = LineChart("equal", "", "", ChartAxis("hospitals", whole=True), ChartAxis(""), lines)
-    marks = [each["mark"] for each in line_chart(chart)["layer"]]
+    marks = [each["mark"] for each in line_chart(chart, 600)["layer"]]
     widths = [mark["strokeWidth"] for mark in marks if mark["type"] == "line"]
     sizes = [mark["size"] for mark in marks if mark["type"] == "point"]
     assert widths[0] > widths[1] > widths[2] == 2

@@ -58,7 +58,7 @@ def test_a_shortened_chain_keeps_its_ends_and_its_rollback(contained):
     assert tree.choose_heights(count) == tree.choose_heights(100) == list(range(count))
 
 
-@pytest.mark.parametrize(("count", "shown"), [(10, 10), (60, 12)])
+@pytest.mark.parametrize(("count", "shown"), [(10, 10), (60, 15)])
 def test_a_heat_map_labels_only_as_many_columns_as_fit(count, shown):
     axis, columns = ChartAxis(""), tuple(str(100 + each) for each in range(count))
     chart = HeatMap("key", "", "", axis, axis, columns, ("row",), ((0.5,) * count,), axis)

@@ -9,12 +9,11 @@ from tclearn.formatting.parts import Role
 
 from ..chart import GridCell, GridChart, GridPanel
 from ..palette import colour_of
-from .shapes import LINE_PX, canvas, flow, label, legend, moved, number, text_width, wrap
+from ..text import NAMES_SHARE_MAX, widest, wrap
+from .shapes import LINE_PX, canvas, flow, label, label_lines, legend, measure_height, moved, number
 
 _MARGIN_PX: Final = 4
 _GAP_PX: Final = 24
-_TEXT_PX: Final = 15
-"""The height of a line of wrapped text."""
 _CELL_PX_MIN: Final = 17
 """The narrowest cell with which two panels still stand side by side."""
 _CELL_PX_MAX: Final = 40
@@ -35,7 +34,7 @@ def draw_grid(chart: GridChart, width_px: int, background: str | None) -> Markup
     # All panels have the same cells, which are as wide as the widest panel allows.
     names = [name for panel in chart.panels for rows in panel.groups.values() for name in rows]
     names += (panel.title for panel in chart.panels)
-    names_px = min(max(map(text_width, names)) + _MARGIN_PX, 0.45 * room_px)
+    names_px = min(widest(names) + _MARGIN_PX, NAMES_SHARE_MAX * room_px)
     column_count = max(len(panel.columns) for panel in chart.panels)
     half_px = (room_px - _GAP_PX) // 2
     fits_twice = len(chart.panels) > 1 and names_px + column_count * _CELL_PX_MIN <= half_px
@@ -94,7 +93,7 @@ def _head_columns(
     columns: Sequence[str], centres: Sequence[float], cell_px: float
 ) -> Iterator[Markup]:
     """Yield as many headings as fit side by side."""
-    step = ceil((max(map(text_width, columns)) + 2) / cell_px)
+    step = ceil((widest(columns) + 2) / cell_px)
     for x, heading in zip(centres[::step], columns[::step], strict=True):
         yield label(x, LINE_PX / 2, heading, text_anchor="middle")
 
@@ -128,8 +127,4 @@ def _draw_third(x: float, top: float, bottom: float) -> Markup:
 def _write(text: str, top: float, width_px: float, **attributes: str) -> tuple[Markup, float]:
     """Return a wrapped text and its height."""
     lines = wrap(text, width_px)
-    drawn = (
-        label(0, top + LINE_PX / 2 + index * _TEXT_PX, line, "text", **attributes)
-        for index, line in enumerate(lines)
-    )
-    return join(*drawn), LINE_PX + (len(lines) - 1) * _TEXT_PX
+    return label_lines(0, top + LINE_PX / 2, lines, "text", **attributes), measure_height(lines)

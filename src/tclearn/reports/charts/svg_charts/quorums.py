@@ -11,7 +11,8 @@ from tclearn.formatting.markup import Markup, join, tag
 
 from ..chart import ChartNode, NodeKind, QuorumChart
 from ..palette import SYMBOLS, colour_of
-from .shapes import canvas, flow, label, legend, moved, number, shorten, text_width
+from ..text import text_width, widest, wrap
+from .shapes import LINE_PX, canvas, flow, label, label_lines, legend, measure_height, moved, number
 
 NAMES_MAX: Final = 60
 """The most nodes that one list names; the others are counted."""
@@ -19,7 +20,9 @@ DRAWN_MAX: Final = 250
 """The number of names after which the picture begins no further row."""
 _SIDE_BY_SIDE_PX: Final = 600
 """The least width at which a quorum set is drawn beside its nodes rather than below them."""
-_NAME_PX, _NODE_PX, _HEAD_PX, _GAP_PX, _ARROW_PX, _MARGIN_PX = 150, 20, 22, 8, 64, 10
+_NAME_PX, _GAP_PX, _ARROW_PX, _MARGIN_PX = 220, 8, 64, 10
+_BOLD: Final = 1.1
+"""The width of bold text, relative to plain text."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,10 +107,12 @@ def _draw_set(chart: QuorumChart, quorum_set: QuorumSet, width: float) -> _Block
     groups = {chart.nodes[n].group if n in chart.nodes else "" for n in nodes_of(quorum_set)}
     title = f"{quorum_set.threshold} of {quorum_set.entry_count}"
     if len(groups) == 1 and (group := groups.pop()):
-        title += f" in {shorten(group, _NAME_PX)}"
+        title += f" in {group}"
+    heading = wrap(title, _NAME_PX)
+    head_px = measure_height(heading) + 2
 
-    wide = max(content.width, 1.1 * text_width(title)) + 2 * _GAP_PX
-    high = _HEAD_PX + content.height + _GAP_PX
+    wide = max(content.width, _BOLD * widest(heading)) + 2 * _GAP_PX
+    high = head_px + content.height + _GAP_PX
     colour = colour_of("neutral")
     parts = (
         tag(
@@ -119,8 +124,8 @@ def _draw_set(chart: QuorumChart, quorum_set: QuorumSet, width: float) -> _Block
             fill_opacity="0.07",
             stroke=colour,
         ),
-        label(_GAP_PX, _HEAD_PX / 2 + 1, title, font_weight="bold"),
-        moved(_GAP_PX, _HEAD_PX, content.markup),
+        label_lines(_GAP_PX, LINE_PX / 2 + 2, heading, font_weight="bold"),
+        moved(_GAP_PX, head_px, content.markup),
     )
     return _Block(tag("g", *parts, class_="quorum-set"), wide, high)
 
@@ -136,19 +141,19 @@ def _draw_nodes(chart: QuorumChart, nodes: Sequence[NodeId]) -> list[_Block]:
 
 
 def _draw_node(node: ChartNode) -> _Block:
-    name = shorten(node.name, _NAME_PX)
+    name = wrap(node.name, _NAME_PX)
     markup = moved(
         7,
-        _NODE_PX / 2,
+        LINE_PX / 2,
         tag("title", "\n".join(filter(None, (node.name, node.note or node.kind.name)))),
         _symbol(node.kind),
-        label(10, 0, name),
+        label_lines(10, 0, name),
     )
-    return _Block(markup, text_width(name) + 26, _NODE_PX)
+    return _Block(markup, widest(name) + 26, measure_height(name))
 
 
 def _draw_words(words: str) -> _Block:
-    return _Block(label(0, _NODE_PX / 2, words), text_width(words) + 6, _NODE_PX)
+    return _Block(label(0, LINE_PX / 2, words), text_width(words) + 6, LINE_PX)
 
 
 def _symbol(kind: NodeKind) -> Markup:

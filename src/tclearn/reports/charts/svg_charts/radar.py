@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from math import cos, sin, tau
-from textwrap import wrap
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
@@ -10,13 +9,14 @@ from tclearn.formatting.markup import Markup, join, tag
 
 from ..chart import Bars, RadarChart
 from ..palette import colour_of
+from ..text import TEXT_LINE_PX, wrap
 from .shapes import canvas, label, legend, moved, number
 
 _HUB: Final = 0.2
 """The radius of the ring for 0 %, as a share of the radius for 100 %."""
 _DASHES: Final = (None, "7 4", "2 4")
 """The dash patterns of the series, which keep overlapping outlines apart even without colour."""
-_LABEL_PX, _RADIUS_PX_MAX, _TEXT_LINE_PX = 88, 130, 14
+_LABEL_PX, _RADIUS_PX_MAX = 88, 130
 
 
 def draw_radar(chart: RadarChart, width_px: int, background: str | None) -> str:
@@ -27,7 +27,7 @@ def draw_radar(chart: RadarChart, width_px: int, background: str | None) -> str:
         for index, bars in enumerate(chart.series)
     ]
     key, top = legend(entries if len(entries) > 1 else (), width_px)
-    middle = top + radius + 4 * _TEXT_LINE_PX
+    middle = top + radius + 4 * TEXT_LINE_PX
     web = moved(
         width_px / 2,
         middle,
@@ -96,12 +96,12 @@ def _draw_series(chart: RadarChart, index: int, radius: float) -> Markup:
 def _draw_name(chart: RadarChart, axis: int, radius: float) -> Markup:
     x, y = _locate(axis, len(chart.axes), 1, radius + 13)
     anchor = "middle" if abs(x) < 1 else "start" if x > 0 else "end"
-    lines = wrap(chart.axes[axis], 40 if anchor == "middle" else 15)
+    lines = wrap(chart.axes[axis], 2 * radius if anchor == "middle" else _LABEL_PX)
     values = [bars.values[axis] for bars in chart.series]
     has_value = len(values) == 1 or all(value is None for value in values)
-    span = _TEXT_LINE_PX * (len(lines) - 1 + has_value)
+    span = TEXT_LINE_PX * (len(lines) - 1 + has_value)
     top = y - span * (0.5 if anchor != "middle" else y < 0)
-    parts = [label(x, top + _TEXT_LINE_PX * row, line) for row, line in enumerate(lines)]
+    parts = [label(x, top + TEXT_LINE_PX * row, line) for row, line in enumerate(lines)]
     if has_value:
         parts.append(label(x, top + span, describe_share(values[0]), font_weight="bold"))
     return tag("g", *parts, text_anchor=anchor)

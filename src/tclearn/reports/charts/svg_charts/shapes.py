@@ -2,16 +2,15 @@
 
 from collections.abc import Iterable, Sequence
 from typing import Final
-from unicodedata import east_asian_width
 
 from tclearn.formatting.markup import Markup, join, tag
 from tclearn.formatting.parts import Role
 
 from ..palette import FONT, colour_of
+from ..text import TEXT_LINE_PX, widest, wrap
 
 LINE_PX: Final = 20
 """The height of a line of a legend."""
-_NARROW, _BROAD = frozenset(" !'(),-./:;I[]fijlrt"), frozenset("%@MWmw…")
 
 
 def number(value: float) -> str:
@@ -19,41 +18,25 @@ def number(value: float) -> str:
     return f"{round(value, 1) + 0:g}"
 
 
-def text_width(text: str) -> float:
-    """Estimate the width of a text in pixels, erring on the wide side."""
-    return sum(map(_character_width, text))
-
-
-def _character_width(character: str) -> float:
-    if character in _BROAD or east_asian_width(character) in "WF":
-        return 12
-    return 4 if character in _NARROW else 9 if character.isupper() else 6.8
-
-
-def shorten(text: str, width: float) -> str:
-    """Cut the middle out of a text that is too wide: names often differ only at their ends."""
-    kept = min(len(text), int(width))
-    short = text
-    while kept > 1 and text_width(short) > width:
-        kept -= 1
-        short = f"{text[: kept - kept // 2]}…{text[len(text) - kept // 2 :]}"
-    return short
-
-
-def wrap(text: str, width: float) -> list[str]:
-    """Break a text into lines of at most `width`; a single word that is wider is shortened."""
-    lines: list[str] = []
-    for word in text.split():
-        if lines and text_width(f"{lines[-1]} {word}") <= width:
-            lines[-1] += f" {word}"
-        else:
-            lines.append(shorten(word, width))
-    return lines
-
-
 def label(x: float, y: float, text: str, role: Role = "text", **attributes: str) -> Markup:
     """Return an SVG text element that is vertically centred on `y`."""
     return tag("text", text, x=number(x), y=number(y + 4), fill=colour_of(role), **attributes)
+
+
+def label_lines(
+    x: float, y: float, lines: Sequence[str], role: Role = "text", **attributes: str
+) -> Markup:
+    """Return the lines of a wrapped text, of which the first is vertically centred on `y`."""
+    drawn = (
+        label(x, y + index * TEXT_LINE_PX, line, role, **attributes)
+        for index, line in enumerate(lines)
+    )
+    return join(*drawn)
+
+
+def measure_height(lines: Sequence[str]) -> float:
+    """The height of a wrapped text, with the space around it."""
+    return LINE_PX + (len(lines) - 1) * TEXT_LINE_PX
 
 
 def moved(x: float, y: float, *parts: str | None) -> Markup:
@@ -85,10 +68,12 @@ def legend(entries: Sequence[tuple[Markup, str]], width: float) -> tuple[Markup,
 
     Each symbol must be centred on its origin.
     """
-    names = [shorten(words, width - 40) for _, words in entries]
-    corners, _, height = flow(((text_width(name) + 40, LINE_PX) for name in names), width, 0)
+    names = [wrap(words, width - 40) for _, words in entries]
+    corners, _, height = flow(
+        ((widest(name) + 40, measure_height(name)) for name in names), width, 0
+    )
     drawn = (
-        moved(x + 12, y + LINE_PX / 2, symbol, label(15, 0, name))
+        moved(x + 12, y + LINE_PX / 2, symbol, label_lines(15, 0, name))
         for (symbol, _), name, (x, y) in zip(entries, names, corners, strict=True)
     )
     return join(*drawn), height

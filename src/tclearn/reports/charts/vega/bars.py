@@ -5,22 +5,29 @@ from typing import get_args
 
 from ..chart import BarChart, Bars, Symbol
 from ..palette import colour_of
-from .axes import HEIGHT_PX, Spec, by_name, estimate_plot_px, names_axis, quantity, shape_of
+from .axes import HEIGHT_PX, NUMBERS_PX, Spec, by_name, quantity, shape_of
+from .names import lay_out_columns, lay_out_legend, lay_out_rows
 
 
 def bar_chart(chart: BarChart, width_px: int) -> Spec:
     """Return the Vega-Lite specification of a bar chart."""
+    if chart.horizontal:
+        bars_px = (9 if chart.dots else 14) * (1 if chart.stacked else len(chart.bars))
+        laid_out = lay_out_rows("place", chart.categories, chart.x, width_px, max(24, bars_px + 8))
+        places, plot_px, height_px = laid_out.encoding, laid_out.plot_px, laid_out.height_px
+    else:
+        plot_px, height_px = width_px - NUMBERS_PX, HEIGHT_PX
+        places = lay_out_columns("place", chart.categories, chart.x, plot_px)
+
     along, across = ("y", "x") if chart.horizontal else ("x", "y")
     zero = [] if chart.y.log or chart.dots else [0]
-    length_px = estimate_plot_px(width_px, chart.categories) if chart.horizontal else HEIGHT_PX
+    length_px = plot_px if chart.horizontal else height_px
     values = quantity(chart.y, chain(zero, *(bars.values for bars in chart.bars)), length_px)
     if not chart.dots:
         values["scale"] |= {"zero": True, "padding": 0}
 
     encoding: Spec = {
-        along: names_axis(
-            "place", chart.categories, chart.x, None if chart.horizontal else width_px
-        ),
+        along: places,
         across: {"field": "value", **values, "stack": "zero" if chart.stacked else None},
         "order": {"field": "number"},
         "description": {"field": "note"},
@@ -39,7 +46,7 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
         for number, bars in enumerate(chart.bars)
         for row in _bar_rows(bars)
     ]
-    layers: list[Spec] = [_marks(chart)]
+    layers: list[Spec] = [_marks(chart, plot_px)]
     if any(row["low"] is not None for row in rows):
         ends = {across: {"field": "low"}, f"{across}2": {"field": "high"}}
         mark = {"type": "rule", "aria": False, "color": colour_of("text"), "opacity": 0.7}
@@ -51,10 +58,7 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
     if chart.reference is not None:
         # Beside the bars' layers, whose categories it must not inherit.
         spec = {"layer": [spec, _reference_line(*chart.reference)]}
-    if chart.horizontal:
-        thick = (9 if chart.dots else 14) * (1 if chart.stacked else len(chart.bars)) + 8
-        spec["height"] = max(40, len(chart.categories) * max(24, thick))
-    return spec
+    return spec | {"height": max(40, height_px)}
 
 
 def _end_marks(chart: BarChart) -> Spec:
@@ -79,9 +83,11 @@ def _reference_line(label: str, value: float) -> Spec:
     }
 
 
-def _marks(chart: BarChart) -> Spec:
+def _marks(chart: BarChart, plot_px: int) -> Spec:
     colour = by_name({series.name: colour_of(series.role) for series in chart.bars})
-    legend: Spec = {} if chart.dots else {"symbolType": "square"}
+    legend = lay_out_legend([series.name for series in chart.bars], plot_px)
+    if not chart.dots:
+        legend["symbolType"] = "square"
     colour["legend"] = legend if len(chart.bars) > 1 else None
     if not chart.dots:
         return {"mark": {"type": "bar"}, "encoding": {"color": colour}}

@@ -6,32 +6,40 @@ from typing import Final
 
 from ..chart import Line, LineChart
 from ..palette import colour_of
+from ..text import TEXT_LINE_PX, wrap
 from .axes import HEIGHT_PX, Spec, by_name, quantity, shape_of
+from .names import lay_out_legend
 
 POINTS_WITH_BARS_MAX: Final = 16
 """The most points whose intervals are drawn as bars; more, or a plain line, get a band."""
 
 
 def line_chart(
-    chart: LineChart, all_lines: Sequence[Line] = (), height_px: int = HEIGHT_PX
+    chart: LineChart, plot_px: int, all_lines: Sequence[Line] = (), height_px: int = HEIGHT_PX
 ) -> Spec:
-    """Return the Vega-Lite specification of a line chart, or of a panel among `all_lines`."""
+    """Return the Vega-Lite specification of a line chart, or of a panel among `all_lines`.
+
+    `plot_px` is the width of the plot, or of all panels in a row.
+    """
     all_lines = all_lines or chart.lines
     named = list({line.name: line for line in all_lines if line.name}.values())
-    layers = [*_bands(chart), *_reference(chart, height_px)]
+    legend = lay_out_legend([line.name for line in named], plot_px)
+    band_names = [wrap(band.name, plot_px / 2) for band in chart.bands]
+    legend["offset"] = TEXT_LINE_PX * max(1, sum(map(len, band_names))) + 4
+    layers = [*_bands(chart, band_names), *_reference(chart, height_px)]
     layers += chain.from_iterable(map(_intervals, chart.lines))
     for number, line in enumerate(chart.lines):
         later_lines = (other for other in chart.lines[number + 1 :] if other.look != "theory")
         covering_count = sum((other.x, other.y) == (line.x, line.y) for other in later_lines)
-        layers += _line_layers(line, named, 1 + covering_count, height_px)
-    x = quantity(chart.x, chain.from_iterable(line.x for line in all_lines))
+        layers += _line_layers(line, named, legend, 1 + covering_count, height_px)
+    x = quantity(chart.x, chain.from_iterable(line.x for line in all_lines), plot_px)
     y = quantity(chart.y, chain.from_iterable(line.y for line in all_lines))
     x["axis"]["grid"] = False
     return {"encoding": {"x": {"field": "x", **x}, "y": {"field": "y", **y}}, "layer": layers}
 
 
 def _line_layers(
-    line: Line, named: Sequence[Line], width_factor: int, height_px: int
+    line: Line, named: Sequence[Line], legend: Spec, width_factor: int, height_px: int
 ) -> list[Spec]:
     """Return the layers of a line. If identical lines cover it, it is wider to stay visible."""
     values = [
@@ -41,7 +49,7 @@ def _line_layers(
     colour: Spec = {"value": colour_of(line.role)}
     if line.name:
         colour = by_name({entry.name: colour_of(entry.role) for entry in named})
-        colour["legend"] = {"values": [entry.name for entry in named]}
+        colour["legend"] = legend
 
     layers: list[Spec] = []
     if line.look != "points":
@@ -108,28 +116,30 @@ def _reference(chart: LineChart, height_px: int) -> list[Spec]:
     ]
 
 
-def _bands(chart: LineChart) -> list[Spec]:
-    """Return the layers that shade and label a chart's bands, behind its lines."""
-    if not chart.bands:
-        return []
-    rows = [
-        {"x": band.start, "end": band.end, "name": band.name, "note": band.name}
-        for band in chart.bands
-    ]
-    x = {"x": {"field": "x"}, "x2": {"field": "end"}}
-    area = {"type": "rect", "color": colour_of("undecided"), "opacity": 0.16}
-    text = {"type": "text", "align": "left", "dx": 2, "dy": -6, "aria": False}
-    text |= {"color": colour_of("undecided"), "fontSize": 11}
+def _bands(chart: LineChart, names: Sequence[Sequence[str]]) -> list[Spec]:
+    """Return the layers that shade a chart's bands, and stack their wrapped names above them."""
+    places = [x for line in chart.lines for x in line.x]
+    middle = (min(places, default=0) + max(places, default=0)) / 2
+    style = {"color": colour_of("undecided"), "fontSize": 11, "lineHeight": TEXT_LINE_PX}
     top = {"y": {"value": 0}}
-    return [
-        {
-            "data": {"values": rows},
-            "mark": area,
-            "encoding": {**x, **top, "y2": {"value": HEIGHT_PX}, "description": {"field": "note"}},
+    area = {
+        "mark": {"type": "rect", "color": colour_of("undecided"), "opacity": 0.16},
+        "encoding": {
+            **top,
+            "x2": {"field": "end"},
+            "y2": {"value": HEIGHT_PX},
+            "description": {"field": "note"},
         },
-        {
-            "data": {"values": rows},
-            "mark": text,
-            "encoding": {"x": x["x"], **top, "text": {"field": "name"}},
-        },
-    ]
+    }
+
+    layers: list[Spec] = []
+    rise_px = -8
+    for band, lines in zip(chart.bands, names, strict=True):
+        rise_px += len(lines) * TEXT_LINE_PX
+        # A name extends towards the middle, because the plot would shrink to keep it inside.
+        align, field = ("left", "x") if band.start <= middle else ("right", "end")
+        text = {"type": "text", "text": lines, "align": align, "dy": -rise_px, "aria": False}
+        data = {"values": [{"x": band.start, "end": band.end, "note": band.name}]}
+        name = {"mark": text | style, "encoding": {**top, "x": {"field": field}}}
+        layers += [{"data": data, **area}, {"data": data, **name}]
+    return layers

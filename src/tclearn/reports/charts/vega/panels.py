@@ -7,7 +7,8 @@ from typing import Final
 
 from ..chart import LineChart, PanelChart
 from ..palette import colour_of
-from .axes import Spec, side_text, wrap_text
+from ..text import wrap
+from .axes import Spec, side_text
 from .lines import line_chart
 
 _PANEL_PX_MIN: Final = 150
@@ -30,12 +31,12 @@ def panel_chart(chart: PanelChart, width_px: int) -> Spec:
 
     views = []
     for number, panel in enumerate(panels):
-        view = line_chart(replace(panel, x=x, y=y), all_lines, height_px)
+        view = line_chart(replace(panel, x=x, y=y), room_px - _GAP_PX, all_lines, height_px)
         across, up = (view["encoding"][channel]["axis"] for channel in "xy")
         across["tickCount"] = min(across["tickCount"], panel_px // _TICK_PX)
         up |= {"tickCount": 4, "labels": number % columns == 0}
         title = {
-            "text": wrap_text(panel.title, panel_px - _GAP_PX),
+            "text": wrap(panel.title, panel_px - _GAP_PX),
             "fontSize": 12,
             "color": colour_of("text"),
         }
