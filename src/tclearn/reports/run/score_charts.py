@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from tclearn.formatting.humanize import percent, plural, shorten_names
+from tclearn.formatting.humanize import percent, plural
 from tclearn.formatting.parts import Role, Table
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary_parts.gain import Gain, GainRow, describe_rival, tabulate_gain
@@ -26,8 +26,6 @@ SITES_MAX: Final = 12
 """The most sites in the chart; the table has all."""
 GAINS_MAX: Final = 40
 """The most sites in the forest plot; the table has all."""
-_NAME_MAX: Final = 22
-"""The most characters of a name beside a chart."""
 _ALL: Final = "whole test set"
 _BASELINES: Final[Mapping[str, Role]] = {
     "pooled": "series-3",
@@ -123,7 +121,7 @@ def _chart_gains(gain: Gain, sites: Sequence[GainRow]) -> BarChart:
         f"of {len(gain.sites)} sites, with 95 % intervals where a site has enough patients.",
         x=ChartAxis(""),
         y=ChartAxis(f"{name_metric(gain.metric)} gained, in points"),
-        categories=tuple(shorten_names(names, _NAME_MAX)),
+        categories=names,
         bars=(gains,),
         horizontal=True,
         dots=True,
@@ -220,7 +218,7 @@ def _chart(
         about=about,
         x=ChartAxis(""),
         y=ChartAxis(unit, percent=True),
-        categories=tuple(shorten_names(list(rows), _NAME_MAX)),
+        categories=tuple(rows),
         bars=(coalition, *baselines),
         horizontal=True,
         dots=True,
