@@ -18,4 +18,3 @@ training:
 
 network:
   latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}
-  bandwidth: 100 Mbit/s

@@ -19,4 +19,3 @@ model: {kind: mlp, hidden: [16]}
 
 network:
   latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}
-  bandwidth: 100 Mbit/s

@@ -16,4 +16,4 @@ protection:
   aggregation: masking
 
 faults:
-  - {kind: crash, hospital: last, at: 1200 ms, recover: 3 s}
+  - {kind: crash, hospital: last, at: 1800 ms, recover: 4 s}

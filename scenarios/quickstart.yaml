@@ -33,7 +33,6 @@ validation:
 
 network:
   latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}
-  bandwidth: 100 Mbit/s
 
 faults:
   - {kind: poison, hospital: last, attack: sign-flip, from_round: 4, factor: 20}

@@ -1,5 +1,5 @@
-# Hospitals worldwide, on links of 2 Mbit/s that lose one message in fifty. Latencies are measured ones, models
-# take time to send, and lost messages are retransmitted as in TCP. Only the duration of the run changes.
+# Hospitals worldwide, on links of 2 Mbit/s that lose one packet in fifty. Latencies are measured ones, models
+# take time to send, and TCP slows down and retransmits. Only the duration of the run changes.
 scenario: slow-links
 description: Hospitals worldwide on slow, lossy links; rounds take longer, agreement is unaffected.
 seed: 42

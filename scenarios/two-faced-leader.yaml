@@ -14,6 +14,8 @@ protocol:
 
 network:
   latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}
+  tcp: false             # the two proposals race, so neither may queue behind the other
+  uplink: unlimited
 
 faults:
   - {kind: twin, hospital: last}

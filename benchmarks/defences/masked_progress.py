@@ -95,7 +95,7 @@ def draw_outages(count: int, seed: int) -> dict[str, Any]:
     rng.shuffle(order)
     span = {"start": f"{cut_ms} ms", "heal": f"{cut_ms + rng.randint(100, 5000)} ms"}
     faults.append({"kind": "partition", "groups": [order[:tolerated], order[tolerated:]], **span})
-    network = {"loss": rng.choice(("0 %", "1 %", "3 %"))}
+    network = {"loss": rng.choice(("0 %", "1 %", "3 %")), "tcp": False, "uplink": "unlimited"}
     sizes = {"hospitals": count, "rounds": OUTAGE_ROUNDS}
     return {"seed": seed, **sizes, "faults": faults, "network": network}
 

@@ -23,7 +23,7 @@ SCENARIO = {
     "data": "breast-cancer",
     "training": {"scheme": "fedavg", "baselines": "none"},
     "protocol": {"name": "pbft"},
-    "network": {"latency": {"distribution": "constant", "value": "10 ms"}, "uplink": "100 Mbit/s"},
+    "network": {"latency": {"distribution": "constant", "value": "10 ms"}},
 }
 COLUMNS = (
     "algorithm",

@@ -22,6 +22,7 @@ signature: ML-DSA-65
 data: breast-cancer
 model: {kind: mlp, hidden: [256, 256]}
 training: {scheme: fedavg, epochs: 1, baselines: none}
+network: {tcp: false, downlink: unlimited}
 """
 RATE = "10 Mbit/s"
 

@@ -2,9 +2,8 @@
 
     python -m benchmarks.performance.wide_area [--rounds N] [--regions europe|world]
 
-Each row adds one protection to the row above. It runs with an uplink alone, and again with
-`downlink` and `tcp`. Computing takes the times of the default cost profile, so the results are the
-same on every machine.
+Each row adds one protection to the row above. Computing takes the times of the default cost
+profile, so the results are the same on every machine.
 """
 
 import argparse
@@ -14,7 +13,6 @@ from collections.abc import Mapping
 from tclearn.loading.scenario import parse
 from tclearn.studies.execution.replication import full_outcome
 
-RATE = "100 Mbit/s"
 SCENARIO = {
     "scenario": "wide-area",
     "hospitals": 7,
@@ -46,15 +44,12 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--regions", choices=["europe", "world"], default="europe")
     options = parser.parse_args()
-    uplink = {"regions": {"preset": options.regions}, "uplink": RATE}
-    networks = uplink, uplink | {"downlink": RATE, "tcp": True}
 
-    print("|protection|ms per round with `uplink` alone|with `downlink` and `tcp`|\n|---|---|---|")
-    keys: dict[str, object] = {}
+    print("|protection|ms per round|\n|---|---|")
+    keys: dict[str, object] = {"network": {"regions": {"preset": options.regions}}}
     for name, addition in ADDITIONS.items():
         keys |= addition
-        times_ms = [time_round_ms(keys | {"network": each}, options.rounds) for each in networks]
-        print(f"|{name}|{times_ms[0]:,.0f}|{times_ms[1]:,.0f}|", flush=True)
+        print(f"|{name}|{time_round_ms(keys, options.rounds):,.0f}|", flush=True)
 
 
 if __name__ == "__main__":

@@ -9,6 +9,9 @@ scenario:
   rounds: 1
   time_limit: 1 min
   protocol: {name: scp}
+  network:
+    tcp: false                # an ideal network, on which the size of a message costs no time
+    uplink: unlimited
 
 sweep:
   hospitals: [7, 10]

@@ -13,6 +13,8 @@ scenario:
   time_limit: 1 min
   protocol: {name: scp, rule: two-thirds}
   network:
+    tcp: false                # an ideal network, on which the size of a message costs no time
+    uplink: unlimited
     latency: {distribution: lognormal, mean: 25 ms, deviation: 8 ms}
 
 sweep:

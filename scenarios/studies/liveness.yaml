@@ -11,6 +11,8 @@ scenario:
   rounds: 1
   protocol: {rule: two-thirds}
   network:
+    tcp: false                # an ideal network, on which the size of a message costs no time
+    uplink: unlimited
     latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}
     gst: 7 s                  # under a silent leader, the first message leaves at 5 s
     before_gst: {latency: {distribution: lognormal, mean: 1 s, deviation: 1 s}}

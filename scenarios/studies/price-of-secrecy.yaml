@@ -14,6 +14,7 @@ scenario:
   training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}
   validation: {score: balanced-accuracy}
   signature: Ed25519
+  network: {tcp: false, uplink: unlimited}    # the times count computing and latency, and not size
 
 sweep:
   updates:

@@ -9,6 +9,7 @@ scenario:
   rounds: 2
   training: {scheme: fedavg}
   signature: ML-DSA-65
+  network: {tcp: false, uplink: unlimited}    # the times count computing and latency, and not size
 
 sweep:
   parameters:

@@ -13,6 +13,9 @@ seed: 42
 base: trust/seven-organisations.yaml
 scenario:
   time_limit: 1 min
+  network:
+    tcp: false                # an ideal network, on which the size of a message costs no time
+    uplink: unlimited
 
 sweep:
   fault:

@@ -11,6 +11,9 @@ scenario:
   rounds: 1
   time_limit: 5 min
   protocol: {rule: two-thirds}
+  network:
+    tcp: false                # an ideal network, on which the size of a message costs no time
+    uplink: unlimited
 
 sweep:
   protocol.name: [majority, pbft, scp]

@@ -11,6 +11,7 @@ scenario:
   rounds: 3
   hospitals: 5
   training: {scheme: fedavg}
+  network: {tcp: false, uplink: unlimited}    # the times count computing and latency, and not size
 
 sweep:
   protection:

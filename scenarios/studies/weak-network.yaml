@@ -11,6 +11,8 @@ scenario:
   time_limit: 1 min
   protocol: {name: majority}
   network:
+    tcp: false                # an ideal network, on which the size of a message costs no time
+    uplink: unlimited
     latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}
 
 sweep:

@@ -485,7 +485,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"network": {"order": "lifo"}},
-        "network.order: expected one of free, fifo, found 'lifo'; did you mean 'fifo'?",
+        "network.order: expected one of auto, free, fifo, found 'lifo'; did you mean 'fifo'?",
     ),
     (
         {"network": {"gst": "1 s"}},

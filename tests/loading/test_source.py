@@ -681,7 +681,9 @@ def test_every_field_is_part_of_the_digest() -> None:
         ("training.learning_rate", "0.06"),
         ("training.momentum", "0.1"),
         ("network.latency.mean", "41 ms"),
-        ("network.bandwidth", "unlimited"),
+        ("network.bandwidth", "1 Gbit/s"),
+        ("network.uplink", "unlimited"),
+        ("network.tcp", "false"),
         ("network.loss", "1 %"),
         ("network.retransmit", "1 s"),
         ("network.duplication", "1 %"),
@@ -715,10 +717,10 @@ def test_what_a_later_key_means_when_it_is_absent_is_no_part_of_the_digest() -> 
         ("network.loss", "0 %"),
         ("network.retransmit", "200 ms"),
         ("network.duplication", "0 %"),
-        ("network.order", "free"),
         ("network.reordering", "0 %"),
     ]:
         assert with_change(path, value) == plain
+    assert with_change("network.order", "free") == with_change("network.tcp", "false")
     partition = "{kind: partition, groups: [[hospital-1], [hospital-2]], heal: 1 s"
     kept = with_change("faults", f"[{partition}}}]")
     assert with_change("faults", f"[{partition}, drop: false}}]") == kept

@@ -6,6 +6,7 @@ from typing import Any
 
 from tclearn.config.faults import twin_of
 from tclearn.simulation.consensus_only.trial import PROTOCOLS
+from tests.support.networks import IDEAL
 
 Fault = dict[str, Any]
 
@@ -80,7 +81,7 @@ def adversity(seed: int, rounds: int) -> dict[str, Any]:
         **({"proof": {"norm_bound": 1.0}} if proven else {}),
         **({"protection": {"aggregation": "masking"}} if masked else {}),
         **({"admission": {}, "combination": {}} if admits else {}),
-        "network": rng.choice(({}, {}, {"loss": "10 %", "retransmit": "never"})),
+        "network": IDEAL | rng.choice(({}, {}, {"loss": "10 %", "retransmit": "never"})),
         "faults": faults,
         "time_limit": "2 min",
     }

@@ -18,7 +18,11 @@ hospitals: 4
 model: {kind: logistic}
 training: {epochs: 2}
 signature: Ed25519
-network: {latency: {distribution: uniform, low: 10 ms, high: 30 ms}}
+network:
+  latency: {distribution: uniform, low: 10 ms, high: 30 ms}
+  tcp: false
+  uplink: unlimited
+  downlink: unlimited
 """
 
 

@@ -30,6 +30,7 @@ from tclearn.simulation.engine.trace import TraceWriter
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
 from tclearn.simulation.runs.writing.measuring import summarise_outcome
+from tests.support.networks import IDEAL
 
 SMALL = """
 scenario: small
@@ -39,7 +40,11 @@ hospitals: 4
 model: {kind: logistic}
 training: {epochs: 1}
 signature: Ed25519
-network: {latency: {distribution: uniform, low: 10 ms, high: 30 ms}}
+network:
+  latency: {distribution: uniform, low: 10 ms, high: 30 ms}
+  tcp: false
+  uplink: unlimited
+  downlink: unlimited
 """
 """Four hospitals, two rounds: about half a second of simulated time."""
 
@@ -108,7 +113,7 @@ def run(
     follower: Follower | None = None,
     **changes: Any,
 ) -> Run:
-    """Run the small scenario.
+    """Run the small scenario, on the ideal network unless the keys say otherwise.
 
     Args:
         folder: The parent of the run directory.
@@ -120,7 +125,8 @@ def run(
     """
     yaml = YAML(typ="safe")
     more: Mapping[str, Any] = yaml.load(text) or {}
-    scenario = parse(json.dumps({**yaml.load(SMALL), **more, **changes}), "small.yaml")
+    keys = {**yaml.load(SMALL), **more, **changes}
+    scenario = parse(json.dumps(keys | {"network": IDEAL | keys["network"]}), "small.yaml")
     directory = RunDirectory(folder / "run")
     directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
     coalition = bootstrap(scenario, made_by)

@@ -12,6 +12,7 @@ from tclearn.ledger.format.notice import (
     QualityNotice,
     RollBackNotice,
 )
+from tests.support.networks import IDEAL
 
 BENIGN = ("none", "none", "silence", "crash", "restart")
 BYZANTINE = ("delay", "equivocate", "twin", "mutate", "reject", "deaf", "deaf")
@@ -61,7 +62,7 @@ def draw_scenario(seed):
         "training": {"steps": 2, "scheme": rng.choice(("sequential", "fedavg"))},
         "validation": {"checks": []},
         "protocol": {"name": protocol},
-        "network": draw_network(rng, hospitals, notices),
+        "network": IDEAL | draw_network(rng, hospitals, notices),
         "notices": notices,
         "faults": draw_faults(rng, fault, faulty, hospitals, notices),
         "expect": {"containment": "any", "learning": "any"},

@@ -6,6 +6,7 @@ import re
 
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.costs import PROFILES
+from tests.support.networks import IDEAL
 
 LATENCIES = (
     {"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"},
@@ -69,7 +70,8 @@ def slow_scenario(seed, folder, *, features=None, overrides=()):
         },
         "validation": {"epsilon_global": "auto", "epsilon_local": "100 %"},
         "protocol": protocol,
-        "network": {
+        "network": IDEAL
+        | {
             "graph": rng.choice(("complete", "ring", "star", "path")),
             "latency": rng.choice(LATENCIES),
             "bandwidth": rng.choice(rates),

@@ -2,8 +2,8 @@
 
     sudo .venv/bin/python -m benchmarks.performance.testbed [--cases main limits] [--rounds N]
 
-It needs Linux, root and iproute2. Each case is simulated without limits on rates, with an uplink
-alone, and also with `downlink` and `tcp`, under a cost profile in which computing takes no time.
+It needs Linux, root and iproute2. Each case is simulated on the ideal network, with an uplink
+alone, and on the default network at its rate, with a cost profile in which computing is instant.
 The consensus nodes then exchange messages of the same sizes over real connections (`hospitals`), in
 a network of their own (`namespaces`, `delay_line`). A time is the mean of all rounds but the first.
 
@@ -34,6 +34,7 @@ from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
 
 import tclearn
+from tclearn.config.networks.network import IDEAL_NETWORK
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.coalition.costs import CostProfile
 from tclearn.simulation.runs.reading.results import RunResult
@@ -46,7 +47,7 @@ BUSY: Final = 0.05
 """The share of its time that a case may wait for a core."""
 _ROUND_S_MAX: Final = 120
 _SETTINGS: Final = ((), ("uplink",), ("uplink", "downlink", "tcp"))
-"""The keys of `network` that each simulation of a case sets."""
+"""The keys of `network` in which each simulation of a case differs from the ideal network."""
 _COLUMNS: Final = (
     "hospitals",
     "protocol",
@@ -55,9 +56,9 @@ _COLUMNS: Final = (
     "link, Mbit/s",
     "loss, %",
     "real s",
-    "ratio by default",
-    "with `uplink` alone",
-    "with `downlink` and `tcp`",
+    "ratio on the ideal network",
+    "with an uplink alone",
+    "on the default network",
     "waited for a core",
 )
 
@@ -126,7 +127,7 @@ def simulate(case: Case, round_count: int, folder: Path, keys: Sequence[str]) ->
         "protocol": {"name": case.protocol, **dict.fromkeys(timeouts, f"{2 * _ROUND_S_MAX} s")},
         "ledger": {"checkpoint_every": round_count + 1},
         "costs": str(costs),
-        "network": network | {key: limits[key] for key in keys},
+        "network": {**IDEAL_NETWORK, **network} | {key: limits[key] for key in keys},
     }
     return tclearn.run(scenario, out=folder / "-".join(["run", *keys]), workers=1)
 

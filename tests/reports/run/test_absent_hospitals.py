@@ -14,7 +14,7 @@ model: logistic
 signature: Ed25519
 training: {baselines: none}
 proof: {norm_bound: 5}
-network: {latency: 1 s}
+network: {latency: 1 s, tcp: false, uplink: unlimited}
 protocol: {proposal_timeout: 2 s}
 faults:
   - {kind: firewall, senders: [1, 2, 3], receivers: [4]}

@@ -76,14 +76,14 @@ def test_the_last_progress_is_named(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-@pytest.mark.parametrize("text", ["", LOSSY])
+@pytest.mark.parametrize("text", ["", "network: {tcp: true, uplink: 100 Mbit/s}", LOSSY])
 def test_a_run_without_a_quorum_is_over_long_before_its_time_limit(
     tmp_path: Path, protocol: str, text: str
 ) -> None:
     crashes = [crash(each, 0) for each in HOSPITALS[:2]]
     found = run(tmp_path, text, protocol={"name": protocol}, faults=crashes)
     outcome = found.outcome
-    stalls = bool(text) or protocol == "scp"  # which draws leaders for ever
+    stalls = text == LOSSY or protocol == "scp"  # which draws leaders for ever
     assert found.verdicts["termination"] == ("undecided" if stalls else "violated")
     if stalls:
         assert outcome.ending is Ending.STALLED

@@ -12,7 +12,6 @@ from typing import Any, Literal
 import pytest
 
 from tclearn.config.faults import twin_of
-from tclearn.config.networks.network import NetworkSection
 from tclearn.config.rng import stream
 from tclearn.config.schema.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
@@ -22,6 +21,7 @@ from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
 from tclearn.simulation.engine.findings import Status
 from tests.support.campaign import thinned, tries
+from tests.support.networks import ideal_network
 from tests.support.trials import (
     MINUTE_US,
     VOTING,
@@ -40,7 +40,7 @@ Rule = Callable[[Iterable[NodeId]], QuorumSet]
 
 SEEDS = tries(40, 160)
 SIZES = (4, 7, 10, 13)
-LOSSY = NetworkSection.model_validate({"loss": "10 %", "retransmit": "never"})
+LOSSY = ideal_network({"loss": "10 %", "retransmit": "never"})
 
 
 def hostile(count: int, protocol: Protocol, seed: int) -> Trial:
@@ -56,9 +56,9 @@ def hostile(count: int, protocol: Protocol, seed: int) -> Trial:
     if all(sides) and seed % 4:
         heal = f"{int(rng.integers(1, 4))} s"
         said.append({"kind": "partition", "groups": sides, "heal": heal, "drop": seed % 4 == 2})
-    network = LOSSY if seed % 4 in (0, 1) else NetworkSection()
+    network = LOSSY if seed % 4 in (0, 1) else ideal_network()
     if rng.random() < 0.25:
-        queues = {"downlink_bits_per_s": 20_000_000, "tcp": bool(rng.integers(2))}
+        queues = {"downlink_bits_per_s": 20_000_000, "tcp_choice": bool(rng.integers(2))}
         network = network.model_copy(update=queues)
     return Trial(sets, protocol, network, faults(*said), seed, time_limit_us=8_000_000)
 

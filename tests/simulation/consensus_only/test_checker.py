@@ -5,7 +5,6 @@ from dataclasses import replace
 import pytest
 
 import tclearn.simulation.engine.driver as driver
-from tclearn.config.networks.network import NetworkSection
 from tclearn.consensus.messages import Recall
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import Ballot, Confirm, Prepare, Verdict, ViewCommit, Vote
@@ -17,6 +16,7 @@ from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import Trial, TrialTimeouts
 from tclearn.simulation.engine.findings import Status
+from tests.support.networks import ideal_network
 from tests.support.trials import MINUTE_US, VOTING, coalition, faults, violated
 
 A, B, SET = (sha256(text) for text in (b"a", b"b", b"set"))
@@ -71,7 +71,7 @@ def test_a_confirmation_counts_as_the_lowest_ballot_that_it_commits() -> None:
 @pytest.mark.parametrize("ballot_ms", [1000, 60, 15])
 def test_scp_takes_ballots_until_one_outlasts_a_message(ballot_ms: int) -> None:
     latency = {"distribution": "constant", "value": "100 ms"}
-    network = NetworkSection.model_validate({"latency": latency})
+    network = ideal_network({"latency": latency})
     waits = TrialTimeouts(ballot_us=1000 * ballot_ms)
     outcome = run_trial(Trial(coalition(4), "scp", network, waits=waits))
     assert outcome.views == {1: 100 // ballot_ms + 1}

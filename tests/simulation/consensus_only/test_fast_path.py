@@ -16,6 +16,7 @@ from tclearn.simulation.consensus_only.fast_path import run_fast_path, supports_
 from tclearn.simulation.consensus_only.run import run_events, run_trial
 from tclearn.simulation.consensus_only.trial import Trial, TrialTimeouts, Verdicts
 from tests.support.campaign import thinned
+from tests.support.networks import ideal_network
 from tests.support.trials import coalition, faults, names, organisations
 
 pytestmark = pytest.mark.slow
@@ -47,7 +48,7 @@ CASES = thinned(
 
 
 def network(said: dict[str, Any]) -> NetworkSection:
-    return NetworkSection.model_validate({"latency": said})
+    return ideal_network({"latency": said})
 
 
 def played(trial: Trial) -> bool:
@@ -146,10 +147,10 @@ def test_others_are_left_to_the_event_engine() -> None:
         replace(plain, uniform=False),
         replace(plain, slots=2),
         replace(plain, faults=faults({"kind": "silence", "hospital": "h01"})),
-        replace(plain, network=NetworkSection.model_validate(ring)),
-        replace(plain, network=NetworkSection.model_validate(loses)),
-        replace(plain, network=NetworkSection.model_validate({"downlink": "1 Mbit/s"})),
-        replace(plain, network=NetworkSection.model_validate({"tcp": True})),
+        replace(plain, network=ideal_network(ring)),
+        replace(plain, network=ideal_network(loses)),
+        replace(plain, network=ideal_network({"downlink": "1 Mbit/s"})),
+        replace(plain, network=ideal_network({"tcp": True})),
         Trial(coalition(1), "majority"),
         Trial(organisations(2, 3, 1, 2), "majority"),
         Trial({**coalition(4), NodeId("h05"): majority_of(names(5))}, "majority"),

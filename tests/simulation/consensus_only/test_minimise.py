@@ -8,7 +8,6 @@ from dataclasses import replace
 import pytest
 
 from tclearn.config.errors import ScenarioError, SimulationError
-from tclearn.config.networks.network import NetworkSection
 from tclearn.consensus.quorums.sets import majority_of
 from tclearn.simulation.adversaries import plan_split
 from tclearn.simulation.consensus_only.minimise import minimise
@@ -16,6 +15,7 @@ from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.shrinking import ddmin
 from tclearn.simulation.consensus_only.text import from_text, to_text
 from tclearn.simulation.consensus_only.trial import Trial, TrialTimeouts, Verdicts
+from tests.support.networks import ideal_network
 from tests.support.trials import MINUTE_US, coalition, faults, organisations
 
 
@@ -75,7 +75,7 @@ def test_a_trial_reads_back_from_its_text() -> None:
         {"kind": "partition", "groups": [["o1-a"], ["o2-a"]], "heal": "never"},
         {"kind": "mutate", "hospital": "o2-b", "probability": 0.5, "until_round": 2},
     )
-    network = NetworkSection.model_validate({"loss": "1 %", "gst": "3 s", "retransmit": "never"})
+    network = ideal_network({"loss": "1 %", "gst": "3 s", "retransmit": "never"})
     sets = organisations(2, 3, 2, 3)
     trial = Trial(sets, "scp", network, said, 5, 3, MINUTE_US, TrialTimeouts(view_us=7), "judged")
     trial = replace(trial, verdicts=Verdicts(1, 2), signature_bytes=64)

@@ -12,6 +12,7 @@ from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.overdue import UNHEARD, count_attempts
+from tests.support.networks import IDEAL
 
 
 def cut(*groups, start="50 ms", heal="never"):
@@ -29,7 +30,7 @@ CHAIN_OF_THREE = [cut([8], [*range(1, 7)]), cut([9], [*range(1, 8)]), cut([10], 
 
 def make_trial(protocol, count, faults, **network):
     network |= {"latency": {"distribution": "constant", "value": "100 ms"}}
-    keys = {"protocol": protocol, "hospitals": count, "network": network, "faults": faults}
+    keys = {"protocol": protocol, "hospitals": count, "network": IDEAL | network, "faults": faults}
     return build_trial(parse(json.dumps({"scenario": "late", "rounds": 1, **keys}), "late.yaml"))
 
 

@@ -8,7 +8,6 @@ from dataclasses import replace
 
 import pytest
 
-from tclearn.config.networks.network import NetworkSection
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.sections import Protocol
 from tclearn.consensus.errors import CertificateError
@@ -23,6 +22,7 @@ from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, 
 from tclearn.simulation.consensus_only.values import derive_slot_values
 from tclearn.simulation.consensus_only.wire import Certificate
 from tclearn.simulation.engine.findings import Status
+from tests.support.networks import ideal_network
 from tests.support.trials import (
     MINUTE_US,
     VOTING,
@@ -39,7 +39,7 @@ from tests.support.trials import (
 
 pytestmark = pytest.mark.slow
 
-LOSSY = NetworkSection.model_validate({"loss": "20 %", "retransmit": "never"})
+LOSSY = ideal_network({"loss": "20 %", "retransmit": "never"})
 A, B = derive_slot_values(1).accepted, derive_slot_values(1).rejected
 
 

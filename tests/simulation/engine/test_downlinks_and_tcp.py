@@ -9,11 +9,12 @@ import pytest
 from tclearn.config.errors import ScenarioError
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import parse
-from tclearn.simulation.adversaries.fault_model import may_lose
+from tclearn.simulation.adversaries.fault_model import may_cut_broadcasts
 from tclearn.simulation.engine.network import open_network, resolve_links
 from tclearn.simulation.engine.network.access_link import AccessLink
 from tclearn.simulation.engine.network.bounds import bound_network
 from tclearn.simulation.engine.simpy_clock import SimpyClock
+from tests.support.networks import IDEAL
 
 SEGMENT, FRAME = 1448, 1514
 JITTER = {"distribution": "uniform", "low": "1 ms", "high": "90 ms"}
@@ -26,7 +27,12 @@ def constant(time_ms):
 def make_scenario(faults=(), **keys):
     network = {"latency": constant(10), **keys}
     return Scenario.model_validate(
-        {"scenario": "x", "hospitals": list("abcde"), "network": network, "faults": list(faults)}
+        {
+            "scenario": "x",
+            "hospitals": list("abcde"),
+            "network": IDEAL | network,
+            "faults": list(faults),
+        }
     )
 
 
@@ -235,7 +241,7 @@ def test_a_crash_loses_what_waits_for_the_window_and_the_connection_begins_anew(
     assert [number for number, _ in run.log] == [2, 3]
     assert run.times_ms[1] == pytest.approx(60 + time_slow_start_ms(70), abs=1)
     scenario = make_scenario(faults, tcp=True, **keys)
-    assert may_lose(scenario.network, scenario.faults)
+    assert may_cut_broadcasts(scenario.network, scenario.faults)
 
 
 @pytest.mark.parametrize("keys", [{}, {"downlink": "1 Mbit/s"}, {"loss": "20 %"}])

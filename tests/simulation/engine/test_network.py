@@ -24,6 +24,7 @@ from tclearn.simulation.engine.network.partitions import (
 )
 from tclearn.simulation.engine.network.topology import build_graph
 from tclearn.simulation.engine.simpy_clock import SimpyClock
+from tests.support.networks import IDEAL
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
 A, B, C, D = "hospital-1", "hospital-2", "hospital-3", "hospital-4"
@@ -40,7 +41,7 @@ def scenario_of(
         {
             "scenario": "x",
             "hospitals": 4,
-            "network": {"latency": CONSTANT} | (network or {}),
+            "network": IDEAL | {"latency": CONSTANT} | (network or {}),
             "faults": [twin, *(faults or [])],
         }
     )

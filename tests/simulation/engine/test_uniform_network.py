@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 from tclearn.config.errors import SimulationError
-from tclearn.config.networks.network import NetworkSection
 from tclearn.config.schema.sections import Protocol
 from tclearn.simulation.consensus_only.minimise import trace_lines
 from tclearn.simulation.consensus_only.run import run_trial
@@ -16,6 +15,7 @@ from tclearn.simulation.engine.calendar_clock import CalendarClock
 from tclearn.simulation.engine.network import Traffic
 from tclearn.simulation.engine.network.partitions import Disturbances, collect_disturbances
 from tclearn.simulation.engine.network.uniform import UniformNetwork, supports_uniform
+from tests.support.networks import ideal_network
 from tests.support.trials import MINUTE_US, coalition, faults, names, run
 
 CONSTANT = {"latency": {"distribution": "constant", "value": "20 ms"}}
@@ -39,7 +39,7 @@ CUTS: tuple[dict[str, Any], ...] = (
 def test_with_constant_latencies_both_give_the_same_run(
     said: tuple[dict[str, Any], ...], protocol: Protocol, mode: str
 ) -> None:
-    network = NetworkSection.model_validate(CONSTANT)
+    network = ideal_network(CONSTANT)
     trial = Trial(coalition(5), protocol, network, faults(*said), 3, 2, MINUTE_US // 2)
     trial = replace(trial, mode="judged" if mode == "judged" else "bare")
     swift, plain = trace_lines(trial), trace_lines(replace(trial, uniform=False))
@@ -52,7 +52,7 @@ def test_with_constant_latencies_both_give_the_same_run(
 @pytest.mark.parametrize("early", ["5 ms", "70 ms", "3 s"])
 def test_both_give_the_same_run_before_and_after_gst(protocol: Protocol, early: str) -> None:
     before = {"latency": {"distribution": "constant", "value": early}}
-    network = NetworkSection.model_validate({**CONSTANT, "gst": "100 ms", "before_gst": before})
+    network = ideal_network({**CONSTANT, "gst": "100 ms", "before_gst": before})
     assert supports_uniform(network, Disturbances())
     assert not supports_uniform(network, collect_disturbances(faults(*CUTS)))
     trial = Trial(coalition(5), protocol, network, mode="judged")
@@ -74,7 +74,7 @@ def test_both_give_the_same_run_before_and_after_gst(protocol: Protocol, early: 
     ids=lambda each: each["distribution"],
 )
 def test_with_other_latencies_both_give_the_same_distribution(latency: dict[str, Any]) -> None:
-    section = NetworkSection.model_validate({"latency": latency})
+    section = ideal_network({"latency": latency})
     means = []
     for swift in (True, False):
         lasts = []
@@ -89,7 +89,7 @@ def test_with_other_latencies_both_give_the_same_distribution(latency: dict[str,
 
 
 def test_as_many_messages_get_lost_in_both() -> None:
-    section = NetworkSection.model_validate({"loss": "30 %", "retransmit": "never"})
+    section = ideal_network({"loss": "30 %", "retransmit": "never"})
     lost = []
     for swift in (True, False):
         trial = Trial(coalition(13), "majority", section, seed=4, uniform=swift)
@@ -119,19 +119,19 @@ def test_as_many_messages_get_lost_in_both() -> None:
 def test_what_the_swift_network_does_not_know_it_leaves_to_the_plain_one(
     said: dict[str, Any],
 ) -> None:
-    assert not supports_uniform(NetworkSection.model_validate(said), Disturbances())
+    assert not supports_uniform(ideal_network(said), Disturbances())
 
 
 def test_firewalls_and_delays_are_left_to_the_plain_network() -> None:
     wall = {"kind": "firewall", "senders": ["h01"], "receivers": ["h02"]}
     slow = {"kind": "delay", "hospital": "h01", "extra": "1 s"}
-    assert supports_uniform(NetworkSection(), collect_disturbances(faults(*CUTS)))
-    assert not supports_uniform(NetworkSection(), collect_disturbances(faults(wall)))
-    assert not supports_uniform(NetworkSection(), collect_disturbances(faults(slow)))
+    assert supports_uniform(ideal_network(), collect_disturbances(faults(*CUTS)))
+    assert not supports_uniform(ideal_network(), collect_disturbances(faults(wall)))
+    assert not supports_uniform(ideal_network(), collect_disturbances(faults(slow)))
 
 
 def test_nobody_is_connected_twice() -> None:
-    network = UniformNetwork(CalendarClock(), NetworkSection(), (), 1)
+    network = UniformNetwork(CalendarClock(), ideal_network(), (), 1)
     network.connect(names(1)[0], lambda *_: None)
     with pytest.raises(SimulationError, match="not connected: 'h01'"):
         network.connect(names(1)[0], lambda *_: None)
@@ -139,7 +139,7 @@ def test_nobody_is_connected_twice() -> None:
 
 @pytest.mark.parametrize("loss", ["0 %", "30 %"])
 def test_the_counts_of_traffic_are_what_became_of_the_messages(loss):
-    section = NetworkSection.model_validate({**CONSTANT, "loss": loss, "retransmit": "never"})
+    section = ideal_network({**CONSTANT, "loss": loss, "retransmit": "never"})
     cuts = faults(
         {"kind": "partition", "groups": [["h01"], ["h02"]], "start": "100 ms", "heal": "1 s"},
         {"kind": "partition", "groups": [["h01"], ["h03"]], "heal": "200 ms", "drop": True},

@@ -5,6 +5,7 @@ import pytest
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.engine.network import open_network, resolve_links
 from tclearn.simulation.engine.simpy_clock import SimpyClock
+from tests.support.networks import IDEAL
 
 NAMES = "abcdefghijkl"
 
@@ -13,7 +14,12 @@ def arrivals(sent, faults=(), count=5, **keys):
     """Broadcast 1000 bytes for each (ms, sender, receivers); return (ms, receiver) of each copy."""
     keys = {"latency": {"distribution": "constant", "value": "10 ms"}, **keys}
     scenario = Scenario.model_validate(
-        {"scenario": "x", "hospitals": list(NAMES[:count]), "network": keys, "faults": list(faults)}
+        {
+            "scenario": "x",
+            "hospitals": list(NAMES[:count]),
+            "network": IDEAL | keys,
+            "faults": list(faults),
+        }
     )
     clock, log = SimpyClock(), []
     links = resolve_links(scenario.network, scenario.hospitals, 1, scenario.faults)

@@ -19,7 +19,9 @@ pytestmark = pytest.mark.slow
 
 STUDY = """
 study: x
-scenario: {hospitals: 4, rounds: 1, protocol: pbft, time_limit: 20 s}
+scenario:
+  {hospitals: 4, rounds: 1, protocol: pbft, time_limit: 20 s,
+   network: {tcp: false, uplink: unlimited}}
 verdicts: {asked: false}
 question: {kind: quantile, of: latency_us}
 replications: 1

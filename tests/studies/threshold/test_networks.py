@@ -38,7 +38,7 @@ def test_attackers_wait_for_a_late_network_and_the_scenarios_own_run_forks(tmp_p
     scenario = load(LATE)
     rows = measure_ledger(scenario, tmp_path, *OF_FOUR)
     assert {name: row.breaks for name, row in rows.items() if row.agrees} == OF_FOUR
-    assert show(scenario, "fork", rows["fork"]).network == scenario.network
+    assert show(scenario, "fork", rows["fork"]).network == scenario.network.idealise()
     only_before_gst = load(LATE, ["rounds=1", "network.before_gst.latency.low=20 s"])
     assert show(only_before_gst, "accept", rows["accept"]).network.gst_us is None
 

@@ -13,6 +13,7 @@ from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
 from tests.support.engine import MADE_BY, Run
+from tests.support.networks import IDEAL
 
 from .variants import swap
 
@@ -29,7 +30,7 @@ COMMON = {
     # Honest models always pass, so that every lost round is the liar's doing.
     "validation": {"checks": ["global"], "epsilon_global": "50 %"},
     "protocol": {"name": "pbft", "quarantine_after": 1},
-    "network": {"latency": {"distribution": "uniform", "low": "10 ms", "high": "30 ms"}},
+    "network": IDEAL | {"latency": {"distribution": "uniform", "low": "10 ms", "high": "30 ms"}},
 }
 UNSIGNED = bytes(range(64))
 """A placeholder for a signature that the liar makes when it sends the message."""

@@ -3,11 +3,13 @@
 from itertools import combinations
 from random import Random
 
+from tests.support.networks import IDEAL
+
 from .trust import find_intact
 
 SLOT_MS = 200
 """About the length of a slot in which nothing times out."""
-FAST_NETWORK = {"latency": {"distribution": "uniform", "low": "10 ms", "high": "30 ms"}}
+FAST_NETWORK = IDEAL | {"latency": {"distribution": "uniform", "low": "10 ms", "high": "30 ms"}}
 BAD_LINKS = {
     "dead-link": {"loss": "100 %"},
     "lossy-link": {"loss": "90 %"},

@@ -3,15 +3,17 @@
 from collections.abc import Mapping, Sequence
 from itertools import combinations, pairwise
 from pathlib import Path
-from typing import Annotated, Final, Literal, NamedTuple, TypeAlias
+from typing import Annotated, Final, Literal, NamedTuple, Self, TypeAlias
 
-from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
+from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema, model_validator
 
 from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
 
 from ..schema.fields import (
     PATH_MAX,
     UNLIMITED,
+    AutoBandwidth,
+    AutoSwitch,
     Bandwidth,
     BandwidthBitsPerS,
     DurationUs,
@@ -40,6 +42,9 @@ DELAYS_SUFFIXES: Final = TABLE_SUFFIXES
 
 DEGREE_MAX: Final = 64
 """The largest degree of a random regular graph."""
+
+DEFAULT_UPLINK_BITS_PER_S: Final = 100_000_000
+"""The rate at which a hospital sends if a scenario states neither that nor a bandwidth."""
 
 IDEAL_NETWORK: Final[Mapping[str, object]] = {
     "tcp": False,
@@ -142,7 +147,7 @@ class LinkSection(Section):
     """The delay of one message."""
 
     loss_ppm: FractionPpm | None = Field(default=None, alias="loss")
-    """The fraction of messages that get lost; with `tcp`, the fraction of packets."""
+    """The fraction of packets that get lost; without `tcp`, of whole messages."""
 
     bandwidth_bits_per_s: BandwidthBitsPerS | None = Field(default=None, alias="bandwidth")
     """The bandwidth of the link."""
@@ -281,27 +286,29 @@ class NetworkSection(Section):
     bandwidth_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="bandwidth")
     """The bandwidth of each link. Messages do not share it: each gets the full rate."""
 
-    uplink_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="uplink")
-    """The rate at which each hospital sends. Its messages share it, and queue for it."""
+    uplink_bits_per_s: AutoBandwidth = Field(default="auto", alias="uplink")
+    """The rate at which each hospital sends. Its messages share it, and queue for it. `auto` is
+    100 Mbit/s, or unlimited if every link has a `bandwidth`."""
 
     uplinks_bits_per_s: Mapping[str, Bandwidth] = Field(default={}, alias="uplinks")
     """The uplinks of individual hospitals, which override `uplink`."""
 
-    downlink_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="downlink")
-    """The rate at which each hospital receives. Its messages share it, and queue for it."""
+    downlink_bits_per_s: AutoBandwidth = Field(default="auto", alias="downlink")
+    """The rate at which each hospital receives. Its messages share it, and queue for it. `auto` is
+    the rate of that hospital's uplink."""
 
     downlinks_bits_per_s: Mapping[str, Bandwidth] = Field(default={}, alias="downlinks")
     """The downlinks of individual hospitals, which override `downlink`."""
 
-    tcp: bool = False
+    tcp_choice: AutoSwitch = Field(default="auto", alias="tcp")
     """Whether messages travel over TCP connections: in order, with packet headers and slow start.
-    Set it, together with `uplink` and `downlink`, if you will quote a simulated time."""
+    `auto` is true, except with `reordering`, `order: free` or `retransmit: never`."""
 
     relays_when_crashed: bool = True
     """Whether routes still lead through a crashed hospital, as if its router stayed up."""
 
     loss_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="loss")
-    """The fraction of messages that each link loses; with `tcp`, the fraction of packets."""
+    """The fraction of packets that each link loses; without `tcp`, of whole messages."""
 
     retransmit_us: HealUs = Field(default=yaml_default("200 ms"), alias="retransmit")
     """The interval before a lost message is sent again; it doubles with each attempt."""
@@ -309,9 +316,9 @@ class NetworkSection(Section):
     duplication_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="duplication")
     """The fraction of messages that arrive twice."""
 
-    order: Literal["free", "fifo"] = "free"
+    order: Literal["auto", "free", "fifo"] = "auto"
     """Whether messages from one instance to another may overtake each other, or arrive in order.
-    With `tcp`, they always arrive in order."""
+    With `tcp`, they always arrive in order; without it, `auto` is `free`."""
 
     reordering_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="reordering")
     """The fraction of messages that are delayed twice, so that others overtake them."""
@@ -326,23 +333,80 @@ class NetworkSection(Section):
         # A dict is unhashable, and graphs are cached by their network section.
         return hash(tuple(value for value in vars(self).values() if not isinstance(value, dict)))
 
+    @model_validator(mode="after")
+    def _adapt_to_listed_edges(self) -> Self:
+        return self.adapt_uplink(self.listed_edges["graph"])
+
+    def adapt_uplink(self, edges: Sequence[Edge]) -> Self:
+        """Return the network without its default uplink if all edges have their own bandwidth."""
+        if self.uplink_bits_per_s != "auto" or not edges:
+            return self
+        limited = (edge for edge in (*edges, *self.links) if edge.link.bandwidth_bits_per_s)
+        if {frozenset(edge[:2]) for edge in edges} <= {frozenset(edge[:2]) for edge in limited}:
+            return self.model_copy(update={"uplink_bits_per_s": None})
+        return self
+
+    @property
+    def tcp(self) -> bool:
+        """Whether messages travel over TCP."""
+        if self.tcp_choice != "auto":
+            return self.tcp_choice
+        return not (self.reordering_ppm or self.order == "free" or self.retransmit_us is None)
+
+    @property
+    def _common_uplink(self) -> int | None:
+        if self.uplink_bits_per_s != "auto":
+            return self.uplink_bits_per_s
+        return DEFAULT_UPLINK_BITS_PER_S if self.bandwidth_bits_per_s is None else None
+
+    @property
+    def _common_downlink(self) -> int | None:
+        rate = self.downlink_bits_per_s
+        return self._common_uplink if rate == "auto" else rate
+
+    @property
+    def _own_downlinks(self) -> Mapping[str, int | None]:
+        if self.downlink_bits_per_s != "auto":
+            return self.downlinks_bits_per_s
+        return {**self.uplinks_bits_per_s, **self.downlinks_bits_per_s}
+
     def uplink_of(self, hospital: str) -> int | None:
         """The bits per second that a hospital can send; None for no limit."""
-        return self.uplinks_bits_per_s.get(hospital, self.uplink_bits_per_s)
+        return self.uplinks_bits_per_s.get(hospital, self._common_uplink)
 
     def downlink_of(self, hospital: str) -> int | None:
         """The bits per second that a hospital can receive; None for no limit."""
-        return self.downlinks_bits_per_s.get(hospital, self.downlink_bits_per_s)
+        return self._own_downlinks.get(hospital, self._common_downlink)
+
+    def settle(self) -> Self:
+        """Return the same network, with the value that each `auto` stands for."""
+        values = {
+            "tcp_choice": self.tcp,
+            "uplink_bits_per_s": self._common_uplink,
+            "downlink_bits_per_s": self._common_downlink,
+            "downlinks_bits_per_s": self._own_downlinks,
+            "order": "free" if self.order == "auto" else self.order,
+        }
+        return self.model_copy(update=values)
+
+    def idealise(self) -> Self:
+        """Return the network with each `auto` as in `IDEAL_NETWORK`, for a search for failures.
+
+        Messages may then overtake each other, which is the harder test of a protocol.
+        """
+        ideal = NetworkSection.model_validate(IDEAL_NETWORK)
+        unchosen = (name for name in ideal.model_fields_set if getattr(self, name) == "auto")
+        return self.model_copy(update={name: getattr(ideal, name) for name in unchosen})
 
     @property
     def has_uplinks(self) -> bool:
         """Whether a hospital sends at a limited rate."""
-        return self.uplink_bits_per_s is not None or any(self.uplinks_bits_per_s.values())
+        return self._common_uplink is not None or any(self.uplinks_bits_per_s.values())
 
     @property
     def has_downlinks(self) -> bool:
         """Whether a hospital receives at a limited rate."""
-        return self.downlink_bits_per_s is not None or any(self.downlinks_bits_per_s.values())
+        return self._common_downlink is not None or any(self._own_downlinks.values())
 
     @property
     def has_queues(self) -> bool:

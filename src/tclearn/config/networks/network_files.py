@@ -160,6 +160,12 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
     return None
 
 
+def adapt_to_graph_file(network: NetworkSection, hospitals: Sequence[str]) -> NetworkSection:
+    """Return the network without its default uplink if a graph file gives every link a rate."""
+    file = network.graph_file
+    return network if file is None else network.adapt_uplink(read_graph(file, hospitals, network))
+
+
 def files_in(network: NetworkSection) -> list[Path]:
     """Return every file that a network section names."""
     files = (network.graph_file, network.latencies, *list_delay_files(network))

@@ -159,7 +159,7 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
         if invariant.slot is not None:
             yield invariant.slot, f"{name} violated"
         elif invariant.time_us is not None:
-            earlier = (core.slot for core in cores if core.time_us <= invariant.time_us)
+            earlier = (core.slot for core in cores if core.time_us < invariant.time_us)
             yield max(earlier, default=1), f"around the violation of {name}"
     for fault in tree.faults:
         yield fault.conviction.slot or 0, f"misconduct of {fault.node}"

@@ -33,12 +33,12 @@ class Members:
     name: str
     """The name that readers see, such as ``4 members from block 3``."""
     keys: Mapping[str, Any]
-    """The keys of a scenario file that their agreement depends on."""
+    """The keys of a scenario file that their agreement depends on, with the network idealised."""
 
 
 def list_memberships(honest: Scenario) -> tuple[Members, ...]:
     """The distinct memberships of a scenario: those of an honest run, then the possible ones."""
-    tree = resolve_scenario(honest)
+    tree = resolve_scenario(honest.model_copy(update={"network": honest.network.idealise()}))
     keys = {key: tree[key] for key in _CONSENSUS_KEYS}
     if not any(isinstance(notice, MembershipChange) for notice in honest.notices):
         return (Members(plural(len(honest.hospitals), "member"), keys),)
