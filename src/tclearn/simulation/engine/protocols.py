@@ -17,7 +17,7 @@ from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
 from tclearn.consensus.protocols.scp import ScpNode, ScpTimeouts
 
-from .node_config import Me
+from .node_config import WAIT_US_MAX, Me
 from .own_properties import OwnProperties, find_properties
 from .plugin_snapshot import PluginSnapshots
 from .protocol_plugin import ProtocolPlugin, build_contradiction_rule
@@ -48,19 +48,28 @@ class ProtocolKind:
     """The properties that a user's file declares."""
 
 
+def _fit_scp_timeouts(me: Me) -> ScpTimeouts:
+    """A cap below the first timeout would end every ballot before its messages arrive."""
+    return ScpTimeouts(me.wait_us, me.wait_us, me.wait_us, me.wait_us, max(WAIT_US_MAX, me.wait_us))
+
+
+def _fit_pbft_timeouts(me: Me) -> PbftTimeouts:
+    return PbftTimeouts(me.wait_us, max(me.wait_max_us, me.wait_us))
+
+
 BUILT_IN: Final[Mapping[str, ProtocolKind]] = {
     "majority": ProtocolKind(lambda me, _: MajorityNode(me.name, me.trust), phases=("vote",)),
     "authority": ProtocolKind(
         lambda me, _: AuthorityNode(me.name, me.trust, me.authority or me.name), phases=("vote",)
     ),
     "pbft": ProtocolKind(
-        lambda me, _: PbftNode(me.name, me.trust, PbftTimeouts(me.wait_us, me.wait_max_us)),
+        lambda me, _: PbftNode(me.name, me.trust, _fit_pbft_timeouts(me)),
         "order",
         ("pre-prepare", "view-prepare", "view-commit", "view-change", "new-view"),
         terminates=True,
     ),
     "scp": ProtocolKind(
-        lambda me, _: ScpNode(me.name, me.trust, ScpTimeouts(*4 * (me.wait_us,))),
+        lambda me, _: ScpNode(me.name, me.trust, _fit_scp_timeouts(me)),
         "lots",
         ("nominate", "prepare", "confirm", "externalize"),
         terminates=True,

@@ -39,4 +39,5 @@ def _timeouts_us(trial: Trial) -> Iterator[int]:
     waits = trial.waits
     if trial.protocol == "scp":
         return count(waits.ballot_us, waits.ballot_us)
-    return (min(waits.view_us << view, waits.view_cap_us) for view in count())
+    cap_us = max(waits.view_cap_us, waits.view_us)
+    return (min(waits.view_us << view, cap_us) for view in count())
