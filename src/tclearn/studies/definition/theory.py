@@ -225,8 +225,8 @@ def _predict_task(task: CellTask, question: Question) -> _Rate | None:
     rate = _predict_by_count(scenario, question.of, task.fault, task.placement, verdicts)
     if rate is None:
         return None
-    if question.of == "agreement" and task.twins_all:  # a fork needs two honest hospitals
-        size = len(_running_quorums(scenario).hospitals)
+    if question.of == "agreement" and task.twins_all and not task.seeks_threshold:
+        size = len(_running_quorums(scenario).hospitals)  # a fork needs two honest ones
         return lambda count: rate(count) if count <= size - 2 else 1.0
     return lambda count: rate(_count_corrupted_in_time(task, count))
 
