@@ -107,7 +107,7 @@ def test_a_visit_stored_before_the_model_is_read_by_it_or_gets_no_score(tmp_path
     frame.to_csv("visits.csv", index=False)
     data = "{source: visits.csv, label: ill, missing: {values: ['', -9]}}"
     model = tclearn.run(
-        "a.yaml", "run", settings=[f"data={data}", "data.columns.categories=[smoker]"]
+        "a.yaml", "run", settings=["data={}", f"data={data}", "data.columns.categories=[smoker]"]
     ).model()
     own = pd.DataFrame({"smoker": ["yes", "no"], "chol": [180, -9]})
     own.to_csv("own.csv", index=False)

@@ -46,14 +46,14 @@ def test_a_note_comes_first_and_stays_with_a_run_that_passes_its_audit():
     assert called("audit", "out", "--level", "L5")[0] == 0
 
 
-def test_a_study_tells_its_notes_first_and_stores_them():
+def test_a_study_tells_its_notes_first_and_stores_them_but_refuses_an_idle_axis():
     words = "study", "fidelity-leaves-out.yaml", "--out", "out", "--workers", "1", "--quiet"
-    status, _, err = called(*words)
-    *early, late = tclearn.load_study("out").facts.notes
+    assert called(*words)[0] == 2
+    status, _, err = called(*words, "--set", "sweep={}", "--set", "protection.transport=hybrid")
+    notes = tclearn.load_study("out").facts.notes
     assert status == 0
-    assert early[-1].startswith("proof and protection")
-    assert all(note in err for note in early)
-    assert "design changed nothing" in late
+    assert notes[-1].startswith("protection")
+    assert all(note in err for note in notes)
 
 
 @pytest.mark.parametrize("fidelity", ["learning", "full"])

@@ -4,7 +4,9 @@ import json
 
 import pytest
 
+from tclearn.config.parsing.document import find
 from tclearn.loading.scenario import load
+from tclearn.loading.starter_request import apply_settings
 from tests.support.studies import planned
 
 BASE = """
@@ -55,6 +57,23 @@ def test_a_mapping_changes_only_its_keys_unless_it_is_another_section(tmp_path, 
     ):
         (family,) = planned(json.dumps(study | keys), *settings).families
         assert family.task.scenario == expected
+
+
+def test_a_value_or_the_section_of_another_file_keeps_nothing_of_the_old_one():
+    def change(key, old, new):
+        setting = f"{key}={json.dumps(new)}"
+        return find(apply_settings({}, [f"{key}={json.dumps(old)}", setting]), key.split("."))
+
+    table = {"source": "a.csv", "label": "ill", "site": "site"}
+    nested = {"threshold": 1, "inner_sets": [{"threshold": 1, "validators": ["a"]}]}
+    for key, old, new in (
+        ("data", table, {"source": "b.csv", "label": "dead"}),
+        ("data", table, {"source": "ageing"}),
+        ("data.test", {"site": "a"}, {"fold": "b"}),
+        ("protocol.quorum_sets.a", nested, {"threshold": 1, "validators": ["b"]}),
+    ):
+        assert change(key, old, new) == new
+    assert change("data", table, {"source": "b.csv"}) == table | {"source": "b.csv"}
 
 
 def test_a_key_that_the_author_chose_is_no_kind(tmp_path):

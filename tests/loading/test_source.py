@@ -195,7 +195,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     ),
     (
         "scenario: x\nprotocol:\n  rul: majority\n",
-        ("protocol.name=majority", "protocol={rulee: majority}"),
+        ("protocol={}", "protocol={rulee: majority}"),
         "--set protocol={rulee: majority}: protocol.rulee: unknown key; did you mean 'rule'?",
     ),
     (

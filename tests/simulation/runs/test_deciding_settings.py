@@ -33,8 +33,8 @@ model: logistic
 training: {scheme: fedavg, steps: 5, baselines: none}
 validation: none
 """
-TRIMMED = "combination.rules=[trimmed-mean]"
-VOTE = "validation={epsilon_global: 2 %}"
+TRIMMED = "combination={rules: [trimmed-mean], declared_faulty: 1}"
+VOTE = "validation={checks: [global, local, step], epsilon_global: 2 %}"
 BY_SITE = "hospitals=by-site", "data.source=sites.npz"
 
 
@@ -71,11 +71,12 @@ def find(*settings):
     ("settings", "applies"),
     [
         ([TWO, TRIMMED], True),
-        ([TWO, "combination={}"], True),
-        ([TWO, "combination.rules=[multi-krum]"], True),
-        ([TWO, "combination.rules=[nearest-neighbour-mixing, median]"], True),
+        ([TWO, "combination.declared_faulty=1"], True),
+        ([TWO, "combination={}"], False),
+        ([TWO, TRIMMED, "combination.rules=[multi-krum]"], True),
+        ([TWO, TRIMMED, "combination.rules=[nearest-neighbour-mixing, median]"], True),
         ([TWO, TRIMMED, "combination.declared_faulty=2"], False),
-        ([TWO, "combination.rules=[clip, median]"], False),
+        ([TWO, TRIMMED, "combination.rules=[clip, median]"], False),
         ([TWO], False),
         ([TWO, TRIMMED, "admission={}"], False),  # the poison never reaches the rule
         ([f"faults=[{flip(6, 'until_round: 1')}, {flip(7, 'from_round: 2')}]", TRIMMED], False),
@@ -146,7 +147,7 @@ def test_validation_is_named_if_its_checks_reject_most_models(settings, applies)
 @pytest.mark.parametrize(("cause", "count"), [(TWO, 0), ("training.learning_rate=30", 1)])
 def test_a_run_warns_of_its_rejections_only_if_the_rounds_were_honest(cause, count):
     strict = "validation={epsilon_global: 0 %, epsilon_local: 0 %, score: likelihood}"
-    scenario, coalition, outcome = train(cause, strict, "rounds=8")
+    scenario, coalition, outcome = train(cause, VOTE, strict, "rounds=8")
     assert Deciding.REJECTIONS in find_deciding_settings(scenario, coalition.cohort, outcome)
     assert sum("reject" in each for each in list_warnings(scenario, coalition, outcome)) == count
 
@@ -184,7 +185,9 @@ ATTACK = "faulty={count: [0, 1, 2], fault: {kind: poison, attack: sign-flip, fac
 
 def test_a_study_names_the_cells_with_undeclared_poisoners(tmp_path):
     rules = "{median: {combination.rules: [median]}, trimmed: {combination.rules: [trimmed-mean]}}"
-    (note,) = run_notes(tmp_path, ATTACK, f"sweep={{rule: {rules}}}")
+    (note,) = run_notes(
+        tmp_path, ATTACK, "combination.declared_faulty=1", f"sweep={{rule: {rules}}}"
+    )
     assert "declared_faulty" in note
     assert note.endswith("rule 'trimmed', 2 faulty hospitals")
 

@@ -57,7 +57,13 @@ def train(model, round):
 """
 FLIP = "{kind: poison, hospital: 1, attack: sign-flip, factor: 20}"
 HIDE = "{kind: hide, hospital: [1, 2]}"
-SHORT = "rounds=2", "signature=Ed25519", "data={source: breast-cancer}", "training.baselines=none"
+SHORT = (
+    "rounds=2",
+    "signature=Ed25519",
+    "data={}",
+    "data={source: breast-cancer}",
+    "training.baselines=none",
+)
 
 
 @pytest.fixture(autouse=True)
@@ -143,7 +149,9 @@ def test_statistics_are_those_of_the_root_set_under_an_own_loop():
 
 @pytest.mark.parametrize(("proof", "count"), [("{guide: root}", 5), ("{norm_bound: 1}", 4)])
 def test_with_nested_quorum_sets_a_hiding_leader_must_show_more_to_a_guide(proof, count):
-    scenario = load("whole-design", [*SHORT, "rounds=1", f"proof={proof}", f"faults=[{HIDE}]"])
+    scenario = load(
+        "whole-design", [*SHORT, "rounds=1", "proof={}", f"proof={proof}", f"faults=[{HIDE}]"]
+    )
     assert count_authors(full_outcome(scenario)) == [count]
 
 
@@ -158,7 +166,11 @@ def test_a_guided_sum_of_four_is_not_decrypted(monkeypatch):
 
 
 def test_a_leader_hides_masked_updates():
-    settings = "protection.aggregation=masking", "proof={norm_bound: 1}", f"faults=[{HIDE}]"
+    settings = (
+        "protection.aggregation=masking",
+        "proof={guide: none, norm_bound: 1}",
+        f"faults=[{HIDE}]",
+    )
     assert count_authors(full_outcome(load("guided.yaml", (*settings, "rounds=3")))) == [3, 3, 4]
 
 
@@ -183,7 +195,7 @@ def test_so_it_does_after_a_lost_round_when_hospitals_draw_half_of_their_records
     flip = (
         "faults=[{kind: poison, hospital: [1, 2], attack: sign-flip, factor: 20, until_round: 1}]"
     )
-    scenario = load("whole-design", [*SHORT, "proof={norm_bound: 30}", flip])
+    scenario = load("whole-design", [*SHORT, "proof={guide: none, norm_bound: 30}", flip])
     assert learn(scenario, bootstrap(scenario)).accepted_count == 1
     check_equal(scenario)
 
@@ -209,7 +221,7 @@ def test_all_baselines_but_a_lone_hospital_get_the_root_set():
     [
         ("data.root_fraction=2 %", "the root set has 4 rows of the class 'malignant'"),
         ("training.learning_rate=1.0e-30", "in 2 rounds, training on the root set diverged"),
-        ("proof={norm_bound: 30}", "or set proof.guide to root"),
+        ("proof={guide: none, norm_bound: 30}", "or set proof.guide to root"),
     ],
 )
 def test_a_run_warns(setting, warning):
@@ -222,7 +234,9 @@ def test_whoever_expects_containment_learns_why_it_fails():
 
 
 def test_the_advice_of_threshold_tries_a_guide_with_a_root_set():
-    loose = load("guided.yaml", ["proof={norm_bound: 3}", "protection.aggregation=masking"])
+    loose = load(
+        "guided.yaml", ["proof={guide: none, norm_bound: 3}", "protection.aggregation=masking"]
+    )
     changed = change_scenario(loose, list_defences(loose)["a guide"])
     assert (changed.has_guide, changed.data.root_fraction_ppm) == (True, 100_000)
 

@@ -88,6 +88,7 @@ def test_the_advice_on_the_floor_holds_for_the_first_block_of_g(tmp_path):
 def test_a_g_without_a_score_is_named_with_its_round(tmp_path, setting, round_number):
     status, _, err = run_growing(
         tmp_path,
+        "data={}",
         "data={global_fraction: 5 %, arrivals: {first: 15 %, rounds_per_year: 1}}",
         "validation.score=auroc",
         "hospitals=3",

@@ -62,7 +62,7 @@ def test_a_partition_must_outlast_the_corruptions(tmp_path, heal, forks):
 @pytest.mark.parametrize(
     ("overrides", "words"),
     [
-        (["faulty={fault: {kind: split}}"], "needs 'faulty.incentives'"),
+        (["faulty={}", "faulty.fault=split"], "needs 'faulty.incentives'"),
         (["faulty.by=ownr"], "did you mean 'owner'"),
         (["faulty.by=owner", "faulty.corruption={every: 1 s, heal: 2 s}"], "without 'by'"),
         (["faulty.incentives.gain=-1"], "faulty.incentives.gain"),

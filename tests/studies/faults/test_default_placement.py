@@ -108,7 +108,7 @@ def test_a_written_placement_keeps_its_name_among_too_many_groups(tmp_path, monk
 
 @pytest.mark.parametrize("placement", ["targeted", "first"])
 def test_an_axis_that_drops_a_written_placement_gets_the_default(placement):
-    axis = "sweep.adversary={silent: {faulty: {fault: {kind: silence}}}}"
+    axis = "sweep.adversary={silent: {faulty: {}, faulty.fault: {kind: silence}}}"
     (family,) = planned(NESTED, axis, f"faulty.placement={placement}").families
     assert family.task.placement == "targeted"
 

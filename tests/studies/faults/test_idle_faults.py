@@ -37,10 +37,11 @@ def study(folder, *settings):
     "settings",
     [
         [],
-        ["question={kind: threshold, of: containment}", "replications=8"],
+        ["question={}", "question={kind: threshold, of: containment}", "replications=8"],
         [
             "fidelity=protocol",
             "scenario={hospitals: 12}",
+            "question={}",
             "question={kind: threshold, of: termination}",
             "faulty.fault={kind: crash, at: 50 min}",
         ],

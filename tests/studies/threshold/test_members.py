@@ -7,7 +7,7 @@ from tclearn.studies.definition.theory import family_theory
 from tclearn.studies.threshold.designs import design_ledger_study, design_short_runs, plan_study
 from tclearn.studies.threshold.failed_changes import describe_untried
 from tclearn.studies.threshold.ledger_thresholds import ACTIVE_ATTACK, find_quorum_change
-from tclearn.studies.threshold.memberships import list_memberships
+from tclearn.studies.threshold.memberships import Members, list_memberships
 from tclearn.studies.threshold.result import Tolerance
 
 pytestmark = pytest.mark.slow
@@ -118,3 +118,13 @@ def test_other_quorums_are_advised_only_if_they_tolerate_more(protocol, attack, 
     weakest = Tolerance(tolerated=breaks - 1, breaks=breaks, attack=attack)
     change = find_quorum_change(scenario, weakest)
     assert (change and change.settings) == advised
+
+
+def test_the_study_of_the_ledger_keeps_the_tags_of_its_members():
+    text = "scenario: s\nhospitals: [a, b, c, d, e]\ntags: {owner: {x: [a, b], y: [c, d], z: [e]}}"
+    scenario = parse(text, "s.yaml")
+    (founders,) = list_memberships(scenario)
+    later = Members("later", {**founders.keys, "hospitals": ["a", "b", "c", "d"]})
+    for memberships, owners in ([founders], "xyz"), ([founders, later], "xy"):
+        family = plan_study(design_ledger_study(scenario, memberships)).families[-1]
+        assert list(family.task.scenario.tags["owner"]) == list(owners)

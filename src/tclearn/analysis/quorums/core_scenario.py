@@ -69,7 +69,8 @@ def core_scenario(report: QuorumAnalysis) -> str:
         "hospitals": list(names.values()),
         "tags": tags,
         "protocol": {
-            "name": graph.protocol,
+            # An authority would ignore the quorum sets.
+            "name": "scp" if graph.protocol == "authority" else graph.protocol,
             "rule": "quorum-sets",
             "quorum_sets": {DEFAULT: next(iter(sets.values()))} if alike else sets,
         },

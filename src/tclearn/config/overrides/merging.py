@@ -1,9 +1,11 @@
 """The rule for a mapping that is set on a section: by `--set`, on an axis, or in a study's base.
 
 The mapping changes only the keys that it has. It replaces the section if it is empty, or if it
-needs nothing of the section and is of another kind or name, or is an entry of a list.
+needs nothing of the section and is of another kind or name. A mapping that is one value, such as an
+entry of a list, replaces that value.
 """
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
@@ -18,6 +20,9 @@ from .kind_changes import KIND_KEYS, is_complete
 
 _FAULT_FORMS: Final = (*KIND_KEYS, "roles")
 """The keys that tell faults apart; a study's fault may have `roles` instead of a kind."""
+
+_VALUES: Final = re.compile(r"(\bdata\.(global|test)|\.trigger|\bquestion\.against)$")
+"""Matches the mappings that select rows or cells, or describe one pattern."""
 
 
 def list_edits(
@@ -39,18 +44,32 @@ def _is_merged(old: object, new: dict[str, Tree], path: YamlPath, grammar: JsonS
         return True
     stands_alone = is_complete(expand_section(dotted(path), new), path, grammar)
     if isinstance(old, dict):
-        is_entry = isinstance(path[-1], int)
-        return not (stands_alone and (is_entry or _is_other(old, new, path, grammar)))
+        return not stands_alone or not (_is_value(new, path) or _is_other(old, new, path, grammar))
     # An absent section starts from its default, unless the mapping can take its place.
     return old in (None, NONE) and not (stands_alone and default_at(path, grammar))
+
+
+def _is_value(new: Mapping[str, Tree], path: YamlPath) -> bool:
+    """Whether a mapping is one value, whose keys make sense only together."""
+    if path[-2:-1] == ("quorum_sets",):
+        return "threshold" in new and len(new) > 1
+    return isinstance(path[-1], int) or _VALUES.search(dotted(path)) is not None
+
+
+def _is_other_data(old: Mapping[str, Tree], new: Mapping[str, Tree]) -> bool:
+    """Whether `data` names another data set than the file whose columns its old keys describe."""
+    source = new.get("source", old.get("source"))
+    if source == old.get("source") or old.get("source") in (None, *DATA_SETS):
+        return False
+    return source in DATA_SETS or "label" in new or "targets" in new
 
 
 def _is_other(
     old: dict[str, Tree], new: Mapping[str, Tree], path: YamlPath, grammar: JsonSchema
 ) -> bool:
     """Whether a mapping has another kind or name than the section."""
-    if path[-1] == "data" and new.get("source") in DATA_SETS:
-        return old.get("source", new["source"]) not in DATA_SETS  # it has no columns to declare
+    if path[-1] == "data":
+        return _is_other_data(old, new)
     # Under `arguments` or `tags`, the author chooses the keys, so none of them is special.
     declared = set(list_keys(list_schemas(path, grammar)))
     keys = _FAULT_FORMS if is_fault(dotted(path)) else declared & {*KIND_KEYS, "name"}
