@@ -114,15 +114,17 @@ def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) ->
     SciPy's versions take no preconditioner, and stop as soon as values no longer differ.
     """
     squares = np.square(objective.columns)
+    row_count = squares.shape[1]
     # A start that is confidently wrong on some rows has no curvature there to guide the steps.
-    starts = map(objective.evaluate, (start, np.zeros_like(start)))
-    point = min(starts, key=lambda candidate: candidate.value)
+    point = objective.evaluate(start)
+    if start.any() and objective.loss(np.zeros((*start.shape[:2], row_count)))[0] < point.value:
+        point = objective.evaluate(np.zeros_like(start))
     # The signs alternate, because a softmax and Cox's loss ignore a common shift.
-    probe = np.ones((start.shape[1], squares.shape[1]))
+    probe = np.ones((start.shape[1], row_count))
     probe[1::2] *= -1
     probe[:, 1::2] *= -1
     for _ in range(_NEWTON_STEPS_MAX):
-        row_curvatures = np.abs(point.curvature(probe)).mean(axis=1)
+        row_curvatures = np.abs(point.curvature(probe)).sum(axis=1) / len(probe)
         units = (row_curvatures @ squares.T + objective.penalties)[:, None] ** -0.5
         expected_gain = np.square(point.gradient * units).sum()
         if not expected_gain > tolerance * point.value:  # NaN ends the fit too
@@ -139,20 +141,25 @@ def _minimise_by_newton(objective: Objective, start: Array, tolerance: float) ->
 def _find_newton_step(objective: Objective, point: Point, units: Array) -> Array:
     """Solve by conjugate gradients, in units that make all directions about equally curved.
 
-    They need about four products with the Hessian. Forming it costs more, even for 40 columns.
+    They need about four products with the Hessian. Forming it costs more, even for 40 columns, and
+    so do the checks of SciPy's `cg`. Source: Nocedal and Wright, algorithm 5.2.
     """
-    from scipy.sparse.linalg import LinearOperator, cg
-
-    def multiply(scaled: Array) -> Array:
-        direction = scaled.reshape(point.gradient.shape) * units
-        errors = point.curvature(objective.predict(direction))
-        product = objective.backpropagate(errors) + objective.penalties * direction
-        return (product * units).ravel()
-
-    gradient = (point.gradient * units).ravel()
-    hessian = LinearOperator((gradient.size, gradient.size), matvec=multiply, dtype=np.float64)
-    solution, _ = cg(hessian, -gradient, rtol=_RESIDUAL_SHARE, maxiter=_ITERATIONS_MAX)
-    step: Array = solution.reshape(point.gradient.shape) * units
+    step = np.zeros_like(point.gradient)
+    residual = search = -point.gradient * units
+    square = np.vdot(residual, residual)
+    square_max = _RESIDUAL_SHARE**2 * square
+    for _ in range(_ITERATIONS_MAX):
+        direction = search * units
+        product = objective.backpropagate(point.curvature(objective.predict(direction)))
+        product += objective.penalties * direction
+        length = square / np.vdot(direction, product)
+        step += length * direction
+        residual = residual - length * units * product
+        last_square = square
+        square = np.vdot(residual, residual)
+        if not square >= square_max:  # NaN ends the search too
+            break
+        search = residual + square / last_square * search
     return step
 
 
