@@ -41,3 +41,14 @@ def test_an_incomplete_audit_of_data_in_blocks_names_the_declared_attack(tmp_pat
     with code_allowed(True):
         report = records.audit_with_data(run(scenario, tmp_path / "run").path)
     assert "declares for hospital-2" in repr(report)
+
+
+def test_the_costs_include_a_newcomer_that_was_never_admitted(tmp_path):
+    newcomer = "hospitals=5", "notices=[{kind: join, hospital: 5, from_round: 2}]", "rounds=2"
+    down = "{kind: crash, hospital: 5, at: 1 ms, recover: 200 s}"
+    cut = "{kind: partition, groups: [[1, 2, 3, 5], [4]], start: 0 s, heal: 300 s}"
+    scenario = load("fedavg", [*SMALL, *newcomer, f"faults=[{down}, {cut}]"])
+    result = run(scenario, tmp_path / "run")
+    assert "hospital-5" not in result.facts.replicas
+    assert result.costs["size_bytes"].sum() == result.messages["size_bytes"].sum()
+    assert "hospital-5" in set(result.costs["hospital"])

@@ -222,6 +222,13 @@ class Outcome:
     """A description of each crash, partition, firewall, delay and dead link."""
     disagreement: Disagreement | None = None
     """The details of a violation of agreement; None if there is none."""
+    unadmitted: tuple[InstanceRow, ...] = ()
+    """The instances whose request to join was still open at the end; `instances` omits them."""
+
+    @property
+    def costs(self) -> tuple[InstanceRow, ...]:
+        """One row for each instance that may have computed or sent anything."""
+        return *self.instances, *self.unadmitted
 
     @property
     def scored_instance(self) -> str:

@@ -82,7 +82,7 @@ def tables(outcome: Outcome) -> dict[str, list[list[object]]]:
         "verdicts": outcome.verdicts,
         "updates": outcome.updates,
         "messages": outcome.traffic.items(),
-        "costs": outcome.instances,
+        "costs": outcome.costs,
         "stages": outcome.stages,
     }
     return {name: [_cells(name, row) for row in rows[name]] for name in COLUMNS}
