@@ -15,7 +15,7 @@ from tclearn.studies.threshold.designs import (
 )
 from tclearn.studies.threshold.ledger_thresholds import read_ledger_thresholds
 from tclearn.studies.threshold.memberships import list_memberships
-from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
+from tclearn.studies.threshold.progress import ToleranceProgress
 from tclearn.studies.threshold.run_cache import RememberingEngine
 from tclearn.studies.threshold.scoring import Scorer
 from tests.support.campaign import CAMPAIGN
@@ -93,8 +93,8 @@ def _plan_control_once(scenario, margin):
 
 def scorer_for(scenario, *, margin="3 %", engine=None, progress=None):
     control = _plan_control_once(scenario, margin)
-    meter = WorkMeter(progress or ToleranceProgress())
-    return Scorer(control, RememberingEngine(engine or Here(), lambda: False, meter))
+    progress = progress or ToleranceProgress()
+    return Scorer(control, RememberingEngine(engine or Here(), lambda: False, progress))
 
 
 def measure_ledger(scenario, folder, *failures):

@@ -109,7 +109,7 @@ def threshold(
     advise = partial(advise_resuming, repeat)
     with (
         stop_on_signal("stopping; finished results are saved") as stop,
-        progress_bar(remaining=True, hidden=quiet) as bar,
+        progress_bar(hidden=quiet) as bar,
     ):
         try:
             with measure_tolerance(

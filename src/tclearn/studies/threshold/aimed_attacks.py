@@ -60,7 +60,7 @@ def measure_aimed_harms(
     Raises:
         StudyInterruptedError: The user has asked to stop.
     """
-    scorer.meter.working("attacks on one class, and backdoors")
+    scorer.progress.working("attacks on one class, and backdoors")
     engine = scorer.engine
     (seed,) = search_seeds(1)
     aims, by_size = engine.call(read_aims, scorer.control.task, seed, engine.measurement)

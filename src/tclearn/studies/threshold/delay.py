@@ -45,7 +45,7 @@ def measure_delay(
     if longer_scenario is None:
         return None
 
-    scorer.meter.working(f"silent leaders in {rounds} rounds")
+    scorer.progress.working(f"silent leaders in {rounds} rounds")
     longer = Scorer(plan_control(longer_scenario), scorer.engine)
     seeds = range(min(seed_count, QUICK_SEEDS if quick else _SEEDS_MAX))
     run = longer.screen if quick else longer.attacked  # a screen of silence omits the messages

@@ -38,9 +38,6 @@ class Effort:
     interleave."""
     mutation_generations: int
     """The number of generations of random mutations."""
-    cost: int
-    """The approximate training cost of the search and the measurement, in runs without
-    attackers."""
 
 
 _WIDE: Final = Effort(
@@ -54,7 +51,6 @@ _WIDE: Final = Effort(
     strength_levels=12,
     pair_screens=2,
     mutation_generations=6,
-    cost=900,
 )
 _BRIEF: Final = Effort(
     list_seeds=1,
@@ -67,16 +63,11 @@ _BRIEF: Final = Effort(
     strength_levels=4,
     pair_screens=0,
     mutation_generations=1,
-    cost=300,
 )
-_SEQUENTIAL: Final = replace(
-    _BRIEF, elite_seeds=3, final_seeds=3, survivor_count=2, singles_max=10, cost=400
-)
+_SEQUENTIAL: Final = replace(_BRIEF, elite_seeds=3, final_seeds=3, survivor_count=2, singles_max=10)
 """The effort for sequential training. Only one hospital trains in each round, so pairs of roles
 need not be tried."""
-_LOW_NOISE: Final = replace(
-    _WIDE, list_seeds=1, elite_seeds=2, final_seeds=2, survivor_count=2, cost=500
-)
+_LOW_NOISE: Final = replace(_WIDE, list_seeds=1, elite_seeds=2, final_seeds=2, survivor_count=2)
 """The generations of `_WIDE` on fewer seeds, for scores that differ little between seeds."""
 _LOW_NOISE_PATIENTS_MIN: Final = 2500
 """The size of the test set T from which the standard error of an accuracy is at most one point."""
