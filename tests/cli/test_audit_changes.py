@@ -161,7 +161,7 @@ def test_a_swapped_model_is_recognised(scene):
     put_blob(scene.run, model_bytes(2), sha256(model_bytes(1)))
     report = audit_run(scene.run)
     swap = "The model file of block 1 now holds the rejected model of block 2."
-    assert (next(list_sentences(report)), draw(report)["model files"]) == (swap, " ✕  ")
+    assert (list_sentences(report)[0], draw(report)["model files"]) == (swap, " ✕  ")
 
 
 def test_an_encrypted_model_is_not_guessed(scene):

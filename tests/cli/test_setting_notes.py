@@ -12,7 +12,7 @@ import pytest
 import tclearn
 from tclearn.analysis.replay.comparison import compare
 from tclearn.fl.semantics import CURRENT_SEMANTICS
-from tclearn.reports.run.report import _read_verdict
+from tclearn.reports.run.report import run_page
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.running import run_study
@@ -41,7 +41,7 @@ def test_a_note_comes_first_and_stays_with_a_run_that_passes_its_audit():
     assert status == 0
     assert note.startswith("expect.confidentiality is unchecked")
     assert "is unchecked" not in out
-    for text in (err, str(result), _read_verdict(result).reason):
+    for text in (err, str(result), run_page(result).description):
         assert note in " ".join(text.split())
     assert called("audit", "out", "--level", "L5")[0] == 0
 

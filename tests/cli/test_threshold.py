@@ -184,7 +184,7 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path, monk
     stored = json.loads((tmp_path / "out/threshold.json").read_text())
     assert not stored["thresholds"]["model"]["decided"]
     assert re.search(r"^model .* \d to \d\? +\d\? \(", done.stdout, re.MULTILINE)
-    assert "Accuracy may tolerate" in (tmp_path / "out/threshold.html").read_text()
+    assert "accuracy may tolerate" in (tmp_path / "out/threshold.html").read_text()
     assert "the score drops too far?" in (tmp_path / "out/threshold.svg").read_text()
     # SCP may be delayed by attackers that go on, which is a note and changes no number.
     halt = stored["thresholds"]["halt"]
