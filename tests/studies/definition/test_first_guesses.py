@@ -35,7 +35,7 @@ def test_a_question_that_needs_training_gets_it(lines, fidelity):
         ("question: {kind: rate, of: model}", "'test_score'.*margin"),
         ("question: {kind: difference, of: views}\nsweep: {quorum: [3, 4]}", "{quorum: 3}"),
         (RATE + "training: {scheme: FedProx}", "training.prox"),
-        (RATE + "network.latency: {min: 1 ms, max: 2 ms}", "uniform.*lognormal, mean"),
+        (RATE + "network.latency: {min: 1 ms, max: 2 ms}", "lognormal, normal, uniform"),
         (RATE + "combination.rules: [{krum: 2}]", r"rules: \[median\]"),
         (RATE + "protocol: HotStuff", "examples/hotstuff.py:Linear"),
         (RATE + "sweep: {protocol: [tendermint]}", "examples/tendermint.py"),
