@@ -17,8 +17,9 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(autouse=True)
 def stored(tmp_path, monkeypatch):
-    with tarfile.open(ROOT / "tests/cases/stored-images/runs.tar.xz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    for path in ROOT.glob("tests/cases/stored-images/*.tar.xz"):
+        with tarfile.open(path) as archive:
+            archive.extractall(tmp_path, filter="data")
     monkeypatch.chdir(tmp_path)
     with refused("no image claims this mask"):
         read(tmp_path / "scans")
@@ -31,6 +32,7 @@ def test_a_stored_unet_gives_the_outputs_of_its_release(release):
     np.testing.assert_allclose(outputs.detach(), np.load(f"{release}.npy"), atol=1e-5)
 
 
-def test_a_run_of_the_last_release_is_trained_again_alike():
-    status, out, err = called("audit", "0.14.0", "--level", "L5")
+@pytest.mark.parametrize("run", ["0.14.0", "resized/run"])
+def test_a_run_of_the_last_release_is_trained_and_scored_again_alike(run):
+    status, out, err = called("audit", run, "--level", "L5")
     assert (status, "VALID" in out) == (0, True), out + err

@@ -128,10 +128,11 @@ def with_masks(
         *(_remark_on_names(labels, description) if semantics.follows_dataset_json else ()),
         *_remark_on_cropping(summaries, tables, targets),
     ]
+    are_changed = any(mask.size != size for mask in file_masks)
     return replace(
         dataset,
         targets=targets,
-        file_masks=file_masks if any(mask.size != size for mask in file_masks) else (),
+        file_masks=file_masks if are_changed and semantics.keeps_file_masks else (),
         target_names=labels.names,
         image_profile=replace(dataset.image_profile, mask_values=labels.values),
         task=_declare_task(labels, description),
