@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tclearn.fl.readers.buffers import mask_array, text_array, text_bytes, to_numpy
-from tclearn.fl.readers.table import contains, normalise_column
+from tclearn.fl.readers.table import contains, is_among, normalise_column
 from tclearn.fl.readers.text import normalise_text, unescape_cell
 
 pytestmark = pytest.mark.slow
@@ -30,6 +30,8 @@ def test_the_bytes_of_a_slice_tell_what_its_cells_do(kind, cells, start):
     texts = [cell or "" for cell in cells[start:]]
     assert text_bytes(column).tobytes() == "".join(texts).encode()
     assert contains(column, "e=") == any("e" in text or "=" in text for text in texts)
+    words = ["", "é", "1e"]
+    assert is_among(column, words).tolist() == [cell in words for cell in cells[start:]]
     expected = [normalise_text(unescape_cell(text)) for text in texts]
     assert normalise_column(column).to_pylist() == expected
 
