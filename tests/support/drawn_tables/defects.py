@@ -174,6 +174,8 @@ def draw_flawed_table(seed: int) -> FlawedTable:
         del rows["patient_id"]
     if doubtful_event in plants:
         settings = [setting.replace("outcome", "censor") for setting in settings]
-    settings = [setting for setting in settings if not setting.startswith("data.patient")]
+    # A tiny shared validation set may lack a class, and then there is no scenario to examine.
+    unused = ("data.patient", "data.global_fraction")
+    settings = [setting for setting in settings if not setting.startswith(unused)]
     names = [plant.__name__ for plant in plants]
     return FlawedTable(table._replace(rows=rows, settings=settings), names, effects)
