@@ -99,7 +99,7 @@ lossy:
     question: {kind: mean, of: latency_us}
     replications: 8
 lossy-messages: {like: lossy, set: [question.of=messages, 'expect=[{at_least: 1}]']}
-no-theory: {like: lossy, set: ['question={of: halt}', 'expect=[{where: {network.loss: 30 %}, rates: theory}]']}
+no-theory: {like: lossy, set: ['question={kind: rate, of: halt}', 'expect=[{where: {network.loss: 30 %}, rates: theory}]']}
 
 idle-poison:
   file: |
