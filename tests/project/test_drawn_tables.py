@@ -24,6 +24,7 @@ PAST_FAILURES = {
     "rare flags and a small shared set": 54,
     "rare categories": 58,
     "useful categories and few cases": 1012,
+    "flags of fewer than five patients": 2039,
 }
 KNOWN_FAILURES = {2001, 2024, 2033, 2049, 2053, 2070, 2095, 2096}
 """docs/results/learning.md gives their causes."""
