@@ -1,6 +1,7 @@
 """One command line with `--out` and `--resume` both starts and continues the work."""
 
 import json
+import shutil
 import signal
 import time
 from contextlib import nullcontext
@@ -26,7 +27,7 @@ from tclearn.studies.threshold.saved_runs import SAVED_RUNS_FILE
 from tests.support.campaign import tries
 from tests.support.clusters import DASK_WARNINGS, cluster_here
 from tests.support.old_rules import old_rules_allowed
-from tests.support.program import TIME_LIMIT_S, ended, forked, tclearn
+from tests.support.program import TIME_LIMIT_S, ended, forked, summary, tclearn
 from tests.support.studies import RATES, Here, files
 from tests.support.systems import needs_signals
 from tests.support.thresholds import keep_attacks, shorten_halts, shorten_search
@@ -143,6 +144,22 @@ def test_an_interrupted_run_continues_with_the_same_line(monkeypatch):
         lose()
         assert tclearn("run", "out", "--resume").returncode == 0
         assert [path.read_bytes() for path in Path().glob("out.*.json")] == [content]
+
+
+def test_a_killed_run_may_be_interrupted_before_it_has_caught_up(monkeypatch):
+    def kill(_, row):
+        if row.height == 3:
+            shutil.copytree("whole", "out")
+
+    words = (*RUN, "--set", "rounds=4")
+    monkeypatch.setattr(RunProgress, "round", kill)
+    assert tclearn(*words, "--out", "whole").returncode == 0
+    monkeypatch.setattr(RunProgress, "round", lambda *_: signal.raise_signal(signal.SIGINT))
+    done = tclearn("run", "out", "--resume")
+    assert (done.returncode, "tclearn run out --resume" in done.stdout) == (130, True)
+    assert summary(Path("out"))["status"] == "running"
+    assert tclearn("share", "out", "--out", "copy").returncode == 0
+    assert not Path("copy/unfinished").exists()
 
 
 def test_a_scenario_or_a_study_with_resume_points_is_refused():

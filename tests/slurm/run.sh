@@ -141,7 +141,7 @@ for command in study threshold; do
   scontrol update JobId="${jobs[$command]}" TimeLimit=3
 done
 scontrol update JobId="${jobs[run]}" TimeLimit=3
-for command in run study threshold; do
+for command in study threshold run; do
   await "job_shows $command Restarts=1"
   scontrol update JobId="${jobs[$command]}" TimeLimit=60
 done

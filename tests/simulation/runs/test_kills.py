@@ -75,6 +75,7 @@ KINDS = {
         *("hospitals=5", "rounds=4", "withdraw=[{patients: 5 %, from_round: 2}]"),
         f"notices=[{JOIN}, {LEAVE}]",
     ],
+    "own data": ["data={source: table.csv, label: y}", "privacy={epsilon: 3}"],
     "random secrets": [PROOF, "rounds=2", "secrets=random", "privacy={epsilon: 3}"],
 }
 KILL_COUNT = 25 if CAMPAIGN else 1
@@ -121,6 +122,8 @@ def check_resumed(result, history, whole):
     if result.facts.chain_id == whole.facts.chain_id:
         for ours, theirs in zip(describe(result.path), describe(whole.path), strict=True):
             assert ours == theirs
+    if result.scenario.data.files:
+        assert result.path.stat().st_mode & 0o077 == 0
     if result.scenario.secrets == "random":
         assert tclearn.replay(result.path).exit_status == 0
 
@@ -129,6 +132,8 @@ def check_resumed(result, history, whole):
 def load_kind(tmp_path, monkeypatch):
     (tmp_path / "loop.py").write_text(LOOP)
     (tmp_path / "adversary.py").write_text(ADVERSARY)
+    rows = (f"{row % 17},{row % 23},{int(row % 17 + row % 23 > 19)}" for row in range(400))
+    (tmp_path / "table.csv").write_text("\n".join(["a,b,y", *rows]))
     monkeypatch.chdir(tmp_path)
     with code_allowed(True):
         yield lambda kind: parse(BASE, "killed.yaml", overrides=KINDS[kind])
