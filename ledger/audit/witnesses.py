@@ -16,6 +16,7 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from ..codes import Code
 from ..errors import LedgerError, Violation
 from ..format.checkpoint import Checkpoint, log_origin
+from ..format.seal import Seal
 from ..state import ChainState
 from ..storage.durability import is_denied
 from ..storage.segments import CHECKPOINT_FILE, WITNESS_STATE_FILE
@@ -177,12 +178,26 @@ def _find_contradiction(log: ReplicaAudit, copy: ReplicaAudit, pin: KnownRoot) -
         return pin.describe_rollback(size)
     if log.keys.launch_id != copy.keys.launch_id or find_divergence(log, copy) is not None:
         return None  # the comparison of blocks reports it
-    if prefix.last.seal.nonce != block_at(copy.directory, size - 1).seal.nonce:
+    if _is_other_continuation(prefix.last.seal, block_at(copy.directory, size - 1).seal, log.owner):
         is_same = hash_content(log.directory, size) == hash_content(copy.directory, size)
         return None if is_same else pin.describe_rewrite(prefix.root)
     if size < pin.size:
         return pin.describe_rollback(size)
     return None if prefix.root == pin.root else pin.describe_rewrite(prefix.root)
+
+
+def _is_other_continuation(ours: Seal, theirs: Seal, owner: NodeId) -> bool:
+    """Whether two seals of one block can be from two resumed copies of a run.
+
+    These have different nonces or, without any, different signatures from other hospitals than
+    the owner, which cannot make those.
+    """
+    our_entries, their_entries = (
+        [entry for entry in (*seal.verdicts, *seal.votes) if entry.node != owner]
+        for seal in (ours, theirs)
+    )
+    is_signed_again = bool(our_entries) and not any(entry in their_entries for entry in our_entries)
+    return ours.nonce != theirs.nonce or is_signed_again
 
 
 def _find_root(log: ReplicaAudit, size: int) -> Digest | None:

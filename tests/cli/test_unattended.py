@@ -158,7 +158,8 @@ def test_a_killed_run_may_be_interrupted_before_it_has_caught_up(monkeypatch):
     done = tclearn("run", "out", "--resume")
     assert (done.returncode, "tclearn run out --resume" in done.stdout) == (130, True)
     assert summary(Path("out"))["status"] == "running"
-    assert tclearn("share", "out", "--out", "copy").returncode == 0
+    assert tclearn("share", "out", "--out", "copy").returncode == 3
+    assert Path("copy/ledger").exists()
     assert not Path("copy/unfinished").exists()
 
 

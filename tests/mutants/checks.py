@@ -157,13 +157,14 @@ CHECKS = (
     ),
     Check(
         "ledger/audit/continuations:read_prefix: tree.append(leaf_hash(payload))",
-        "tests/cli/test_histories.py::"
-        "test_only_a_file_of_an_earlier_release_is_outdated_by_resuming",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_a_report_with_content_is_not_outdated_by_resuming",
     ),
     Check(
         "ledger/audit/witnesses:_compare_roots: {witness.owner for witness in dissenters if "
         "_name_execution(witness) == execution} without _name_execution(witness) == execution",
-        "tests/cli/test_histories.py::test_witnesses_of_another_continuation_show_no_rewrite",
+        "tests/simulation/runs/test_continuations.py::"
+        "test_witnesses_of_another_continuation_show_no_rewrite",
     ),
     Check(
         "ledger/audit/witnesses:_report_unread_journals: [witness for witness in without_journal "

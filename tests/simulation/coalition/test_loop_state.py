@@ -17,6 +17,7 @@ from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.runs.stored.walk import walk
 from tclearn.simulation.runs.writing.running import run
 from tests.support.arbitrary.liar import COMMON
+from tests.support.engine import crash
 from tests.support.interruption import resume
 from tests.support.own_code import EXAMPLES, allowed
 from tests.support.program import called
@@ -178,8 +179,8 @@ def test_moon_is_valid_under_masks(tmp_path):
     assert audit(out) == "VALID"
 
 
-def test_after_a_resumption_a_dispute_gets_the_signed_updates(tmp_path):
-    """A cheat leads the second collection."""
+def test_after_a_restart_or_a_resumption_a_dispute_gets_the_signed_updates(tmp_path):
+    """The honest hospitals restart after the second collection, which a cheat has led."""
     keys = COMMON | {
         "rounds": 2,
         "training": {"scheme": "fedavg", "steps": 1, "baselines": "none", "client_momentum": 0.9},
@@ -187,6 +188,11 @@ def test_after_a_resumption_a_dispute_gets_the_signed_updates(tmp_path):
         "protection": {"aggregation": "masking"},
         "faults": [{"kind": "miscount", "hospital": 2}],
     }
+    events = run(parse(json.dumps(keys), "dispute.yaml"), tmp_path / "whole").events()
+    collected_us = max(e["time_us"] for e in events if e["event"] == "append" and e["height"] == 4)
+    keys["faults"] += [
+        crash(f"hospital-{n}", collected_us + 1, collected_us + 9) for n in (1, 3, 4)
+    ]
     chosen, rows = parse(json.dumps(keys), "dispute.yaml"), []
     stop = SimpleNamespace(signal=lambda: 15 if rows and rows[-1].height >= 6 else None)
     run(chosen, tmp_path / "cut", rows.append, stopping=lambda: nullcontext(stop))

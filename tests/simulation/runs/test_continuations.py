@@ -33,6 +33,7 @@ from tclearn.simulation.coalition.wire import restarts
 from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.runs.stored.walk import walk
+from tests.support import damage
 from tests.support.audit_scenes import Continuation
 from tests.support.interruption import resume, stop_at_height, stopped_after
 from tests.support.program import one_object, tclearn
@@ -238,7 +239,10 @@ def test_copies_of_a_built_in_run_need_no_nonces_because_they_cannot_diverge(tmp
     assert resume(first).facts.chain_head == resume(backup).facts.chain_head
     assert {step.block.seal.nonce for step in steps_of(first)} == {None}
     report = audit_run(first, AuditOptions(copies=(backup / "ledger" / H1,)))
-    assert not any(finding.culprits for finding in report.findings)
+    assert report.findings == ()
+    shutil.copytree(backup / "ledger" / H1, first / "ledger" / H1, dirs_exist_ok=True)
+    report = audit_run(first)  # its witnesses have seen other signatures
+    assert (report.exit_status, report.findings) == (3, ())
 
 
 def test_copies_without_a_block_get_launches_of_their_own(tmp_path):
@@ -284,3 +288,15 @@ def test_nonces_change_no_time_and_no_traffic(name):
         for coalition in (bootstrap(scenario), launch_with_nonces(bootstrap(scenario)))
     )
     assert (plain.trace_digest, plain.stages) == (with_nonces.trace_digest, with_nonces.stages)
+
+
+def test_witnesses_of_another_continuation_show_no_rewrite(tmp_path):
+    (tmp_path / "loop.py").write_text(LOOP.replace("> 2", "> 9"))
+    (tmp_path / "noisy.yaml").write_text(NOISY)
+    with code_allowed(True):
+        first = stop_at_height(load(str(tmp_path / "noisy.yaml")), tmp_path / "first")
+        backup = shutil.copytree(first, tmp_path / "backup")
+        assert resume(first).facts.chain_head == resume(backup).facts.chain_head
+    shutil.copytree(backup / "ledger" / H1, first / "ledger" / H1, dirs_exist_ok=True)
+    damage.sign_alone(first / "ledger" / H1, load_run(first).scenario.seed)
+    assert audit_run(first).exit_status == 3

@@ -17,7 +17,7 @@ from tclearn.simulation.runs.writing.running import conclude, run
 from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import copying_at_writes, read_files, resume
 
-pytestmark = [pytest.mark.slow, pytest.mark.campaign]
+pytestmark = pytest.mark.slow
 
 BASE = """
 scenario: killed
@@ -139,6 +139,7 @@ def load_kind(tmp_path, monkeypatch):
         yield lambda kind: parse(BASE, "killed.yaml", overrides=KINDS[kind])
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_run_that_is_killed_twice_ends_like_an_unbroken_one(tmp_path, load_kind, kind):
     scenario, rng = load_kind(kind), random.Random(kind)
@@ -158,7 +159,8 @@ def test_a_run_that_is_killed_twice_ends_like_an_unbroken_one(tmp_path, load_kin
             check_resumed(finish(second, scenario), history, whole)
 
 
-def test_a_kill_while_a_run_starts_or_ends_or_catches_up_loses_nothing(tmp_path, load_kind):
+@pytest.mark.campaign
+def test_a_kill_while_a_run_starts_or_ends_or_catches_up_loses_nothing(tmp_path):
     scenario = parse(BASE, "killed.yaml", overrides=["rounds=1", "signature=Ed25519"])
     with copying_at_writes(tmp_path / "whole", range(10_000), tmp_path / "kills"):
         whole = run(scenario, tmp_path / "whole")
