@@ -62,8 +62,9 @@ def make_cross_entropy(
         weighted_risks = odds * (row_weights / totals)
 
         def curvature(direction: Array) -> Array:
-            mean: Array = (odds * direction).sum(axis=1, keepdims=True) / totals
-            return weighted_risks * (direction - mean)
+            mean = (odds * direction).sum(axis=1, keepdims=True) / totals
+            product: Array = weighted_risks * (direction - mean)
+            return product
 
         return float(value), weighted_risks - weighted_truth, curvature
 
