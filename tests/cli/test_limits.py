@@ -10,7 +10,7 @@ from tclearn.errors import OUT_OF_MEMORY
 from tclearn.fl.models import model
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs.writing import estimate, time_left
+from tclearn.simulation.runs.writing import estimate
 from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
@@ -82,17 +82,12 @@ def test_a_run_that_cannot_fit_the_disk_is_refused_before_it_writes(place, monke
     assert not (place / "a").exists()
 
 
-def test_a_long_and_large_run_says_so_and_has_the_same_trace(place, monkeypatch):
+def test_a_large_run_says_so_and_has_the_same_trace(place, monkeypatch):
     short = tclearn("run", "small.yaml", "--out", "short", cwd=place)
     monkeypatch.setattr(estimate, "LARGE_BYTES", 0)
-    monkeypatch.setattr(time_left, "LONG_S", 0)
-    monkeypatch.setattr(time_left, "MEASURED_MIN_S", 0)
     long = tclearn("run", "small.yaml", "--out", "long", cwd=place)
     assert "estimate" not in short.stdout
     assert long.stdout.startswith("estimate for 2 rounds: ")
-    first_round, time = long.stdout.partition("\n   1  ")[2].splitlines()[:2]
-    assert "accepted" in first_round
-    assert time.startswith("estimate: ")
     assert (place / "long/trace.jsonl").read_bytes() == (place / "short/trace.jsonl").read_bytes()
 
 

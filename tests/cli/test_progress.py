@@ -9,7 +9,6 @@ from tclearn.cli import bar
 from tclearn.cli.run_progress import showing_run
 from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import load
-from tclearn.simulation.runs.writing.time_left import TimeLeft
 from tests.support.program import called
 
 
@@ -44,23 +43,20 @@ def test_the_remaining_time_is_told_among_slow_rounds(monkeypatch):
     assert said == ["round 2, 10 %, about 12 min left"]
 
 
-@pytest.mark.parametrize(
-    ("baselines_s", "expected"), [(600, [12, 25, 25, 62, 99]), (0, [50, 99, 99, 99, 99])]
-)
-def test_the_bar_of_a_run_counts_the_work_after_its_rounds(monkeypatch, baselines_s, expected):
+def test_the_bar_of_a_run_counts_rounds_and_then_names_the_baselines(monkeypatch):
     said = []
     monkeypatch.setattr(bar, "SILENCE_MAX_S", 0)
     monkeypatch.setattr(bar, "write_stderr", said.append)
     monkeypatch.setattr("tclearn.cli.run_progress.round_line", lambda *_, **__: "a round")
-    with showing_run(load("fedavg", ["rounds=200"]), quiet=False) as shown:
-        shown.foresee(TimeLeft(round_count=199, round_s=1, baselines_s=baselines_s, scoring_s=0))
+    with showing_run(load("fedavg", ["rounds=4"]), quiet=False) as shown:
         said.clear()
         block = {"type": RecordType.ACCEPTED, "global_score": None, "decided_us": 0}
-        for height, round_count in ((201, 100), (401, 200), (402, 200)):  # as with masks
+        for height, round_count in ((5, 2), (9, 4), (10, 4)):  # as with masks
             shown.round(SimpleNamespace(height=height, round_count=round_count, **block))
         shown.baselines(5, 10)
         shown.baselines(10, 10)
-    assert [int(re.search(r"(\d+) %", line)[1]) for line in said] == expected
+    assert [int(re.search(r"(\d+) %", line)[1]) for line in said] == [40, 80, 80, 80, 80]
+    assert "5 of 10" in said[-2]
     assert said[-1].startswith("scoring on the test set")
 
 

@@ -13,19 +13,16 @@ from tclearn.simulation.coalition.ticker import watching_time
 
 from .bar import Bar, progress_bar
 
-if TYPE_CHECKING:  # these load torch
+if TYPE_CHECKING:  # it loads torch
     from tclearn.simulation.coalition.outcome import RoundRow
-    from tclearn.simulation.runs.writing.time_left import TimeLeft
 
 LINE_COUNT_MAX: Final = 60
 """The number of rounds up to which all are printed; longer runs print every n-th round and the
 rejected ones."""
-_SHARE_MAX: Final = 0.99
-"""The highest fraction that the bar shows, because the run still has to write its results."""
 
 
 class RunProgress:
-    """The progress bar of a run. It measures all work in rounds, to estimate the time left."""
+    """The progress bar of a run. It extrapolates the time left from the finished rounds."""
 
     def __init__(self, bar: Bar, scenario: Scenario, *, verbose: bool) -> None:
         self._bar = bar
@@ -36,12 +33,6 @@ class RunProgress:
         self._last_block = "no block yet"
         self._height = 0
         self._round_count = 0
-        self._baselines_done = 0.0
-        """The fraction of the baselines that have been trained."""
-        self._baselines_length = 0.0
-        """The number of rounds that take as long as the baselines."""
-        self._scoring_length = 1.0
-        """The number of rounds that take as long as scoring on the test set."""
         self._draw()
 
     def trial(self, done: int, total: int) -> None:
@@ -80,14 +71,8 @@ class RunProgress:
 
     def baselines(self, done: int, total: int) -> None:
         """Show how many of the baselines are trained."""
-        self._description = "training the baselines" if done < total else "scoring on the test set"
-        self._baselines_done = done / total
-        self._draw()
-
-    def foresee(self, left: "TimeLeft") -> None:
-        """Size the bar's shares for baselines and scoring from their estimated durations."""
-        self._baselines_length = left.baselines_s / left.round_s
-        self._scoring_length = left.scoring_s / left.round_s
+        training = f"training the baselines, {done} of {total} done"
+        self._description = training if done < total else "scoring on the test set"
         self._draw()
 
     def warn(self, warning: str) -> None:
@@ -95,9 +80,8 @@ class RunProgress:
         self._bar.tell(Paragraph(unsure(warning)))
 
     def _draw(self) -> None:
-        total = self._scenario.rounds + self._baselines_length + self._scoring_length
-        done = self._round_count + self._baselines_done * self._baselines_length
-        self._bar.step(self._description, min(done, _SHARE_MAX * total), total)
+        # The baselines and the scoring count as one more round, so the bar is never full.
+        self._bar.step(self._description, self._round_count, self._scenario.rounds + 1)
 
 
 @contextmanager

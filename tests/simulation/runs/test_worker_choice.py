@@ -78,7 +78,7 @@ def test_a_users_task_gets_processes_only_on_request():
 
 
 @pytest.mark.slow
-def test_workers_have_started_before_the_first_round_is_timed():
+def test_workers_have_started_before_the_first_round():
     scenario = load("quickstart")
     before = len(multiprocessing.active_children())
     with open_workers(EngineChoice(workers=2), scenario, bootstrap(scenario), pytest.fail):
