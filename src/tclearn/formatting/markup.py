@@ -11,7 +11,7 @@ from .parts import Facts, Paragraph, Part, Span, Table, Text, Verbatim, spans, s
 _VOID: Final = frozenset({"input", "meta", "br", "hr", "col", "img"})
 
 
-WORDY_MIN: Final = 48
+_WORDY_MIN: Final = 48
 """A table with more characters than this in a cell is laid out as cards on a phone."""
 
 PAGE_BEGINNING: Final = (
@@ -102,7 +102,7 @@ def _table(table: Table) -> Markup:
         tag("th", text, scope="col", class_="number" if index in numbers else None)
         for index, text in enumerate(table.columns)
     )
-    wordy = any(len(strip_styles(cell)) > WORDY_MIN for row in table.rows for cell in row)
+    wordy = any(len(strip_styles(cell)) > _WORDY_MIN for row in table.rows for cell in row)
     element = tag(
         "table",
         tag("thead", tag("tr", *headings)) if any(table.columns) else None,

@@ -24,7 +24,7 @@ pytestmark = pytest.mark.slow
 NAMES = (
     "Federated averaging with validation and no filter at all",
     "Federated averaging with validation and loss-based filtering",
-    "Coordinate-wise trimmed mean of Yin et al. (2018), with validation on G and L and no filtering",
+    "Coordinate-wise trimmed mean of Yin et al. (2018), with validation on G and L and no filter",
     "university-hospital-of-the-northern-1-district-and-its-clinics",
     "university-hospital-of-the-northern-2-district-and-its-clinics",
     "WWW_MAMMOGRAPHY_WORKFLOW_WITHOUTANYPLACETOBREAKTHELINE",

@@ -5,8 +5,7 @@ from itertools import pairwise
 from typing import Final
 
 from tclearn.crypto.keys.identity import natural_sort_key
-from tclearn.formatting.humanize import abbreviate_names, shorten_names
-from tclearn.formatting.markup import WORDY_MIN
+from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.parts import Span, Table, bad, dim, good, unsure
 from tclearn.ledger.audit import AuditReport, ReplicaReport
 
@@ -67,16 +66,13 @@ def tabulate_copies(report: AuditReport) -> Table:
             (abbreviate_names(names, 2), cells) for cells, names in names_by_marks.items()
         ]
 
-    labels = shorten_names(
-        [name for name, _ in marked_rows], WORDY_MIN
-    )  # longer labels would switch a phone to the card layout
     used = {cell for _, cells in marked_rows for cell in cells}
     legend = [f"{mark.text} {words}" for mark, words in _LEGEND.items() if mark in used]
     if len(report.branches) > 1:
         legend.append("a number names the replica's branch")
     return Table(
         ("block", *columns),
-        [(label, *cells) for label, (_, cells) in zip(labels, marked_rows, strict=True)],
+        [(name, *cells) for name, cells in marked_rows],
         key="copies",
         title="The blocks of each replica",
         about=" · ".join(legend),

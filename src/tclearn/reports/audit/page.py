@@ -6,9 +6,11 @@ from pathlib import Path
 from tclearn.formatting.parts import Table
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.target import identify_target
+from tclearn.simulation.runs.summary import read_summary_or_unknown
 
 from ..answers import Answer
 from ..page.parts import Page, PageSection, Verdict
+from ..site_names import name_sites
 from .answers import list_answers
 from .contributors import contributor_table
 from .grid import tabulate_copies
@@ -31,7 +33,7 @@ def audit_page(report: AuditReport, paths: ReportPaths) -> Page:
     verdict = judge_audit(report, state_verdict(report))
     if report.judgement is Judgement.INVALID:
         verdict = replace(verdict, reason="")  # the headline names the causes
-    return Page(
+    page = Page(
         kicker=f"tclearn · audit at level {report.level.name}, on a scale from L0 to L5",
         title=str(paths.path),
         answers=list_answers(report),
@@ -56,6 +58,7 @@ def audit_page(report: AuditReport, paths: ReportPaths) -> Page:
         opens_with_verdict=True,
         has_scripts=False,
     )
+    return name_sites(page, read_summary_or_unknown(paths.subject.root).sites)
 
 
 def judge_audit(report: AuditReport, words: str) -> Verdict:

@@ -50,6 +50,7 @@ from .parts import (
     Part,
     Verdict,
 )
+from .site_labels import SiteLabels
 from .trust_player import TrustPart
 
 SCRIPT: Final = "page.js"
@@ -84,12 +85,15 @@ def render(page: Page) -> str:
         tag("title", f"{page.title}: {page.kicker}"),
         tag("style", Markup("".join(map(_file, STYLES)))),
     )
-    body = (
+    content = join(
         tag("a", "Skip to content", class_="skip", href="#content"),
         _header(page),
         _navigation(page) if len(page.sections) > 1 else None,
         tag("main", *map(_section, page.sections), id="content"),
         _footer(page),
+    )
+    body = (
+        SiteLabels(page.sites).label_markup(content),
         *(_data(key, value) for key, value in script_data.items()),
         *(tag("script", Markup(script)) for script in scripts),
     )

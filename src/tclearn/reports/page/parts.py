@@ -1,7 +1,7 @@
 """The content of an HTML report: a headline, then sections of charts, tables and diagrams."""
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Final, Literal, TypeAlias
 
 from tclearn.formatting.parts import Table
@@ -134,6 +134,8 @@ class Page:
     """Whether the verdict stands above the summary, because it overrules that."""
     has_scripts: bool = True
     """Whether the page may have scripts; one with only text and plain tables needs none."""
+    sites: Mapping[str, str] = field(default_factory=dict)
+    """By hospital, the name of the site that the text of the page shows for it."""
 
 
 def collect_diagrams(page: Page) -> tuple[Diagram, ...]:

@@ -19,6 +19,7 @@ from tclearn.formatting.markup import Markup, tag
 from tclearn.formatting.parts import Role
 
 from ..charts.palette import PALETTE, VALUE_ROLES
+from ..charts.text import wrap as wrap_to_width
 from .diagram import Diagram
 from .layout import BOX_PX, LINE_PX, NARROW_GAP_PX, Box, place_steps
 
@@ -37,6 +38,8 @@ _ROLES: Final[dict[StepKind, Role]] = {
     StepKind.CRASH: "text",
     StepKind.NETWORK: "rejected",
 }
+_NAME_PX: Final = 0.85 * LANE_PX
+"""The width to which the name of a lane is wrapped; it is bold, and so a little wider."""
 _FILLED: Final = frozenset({StepKind.DECIDE, StepKind.CRASH})
 _DASHED: Final = frozenset({StepKind.TIMEOUT, StepKind.NOTE, StepKind.FOLD})
 
@@ -58,7 +61,7 @@ def draw_figure(diagram: Diagram) -> str:
 
     texts = []
     depth = 1
-    names = [wrap(printable(lane), LABEL_MAX) for lane in history.lanes]
+    names = [wrap_to_width(printable(lane), _NAME_PX) for lane in history.lanes]
     top = LINE_PX * (max(map(len, names)) + bool(history.faulty)) + 6
     for lane, name in zip(history.lanes, names, strict=True):
         x = lanes.x(lane)

@@ -133,6 +133,8 @@ class Summary:
     signatures: Annotated[Signatures | None, DependsOn.INPUTS] = None
     chain_id: Annotated[str | None, DependsOn.BLOCKS] = None
     """Core hash of the genesis."""
+    sites: Annotated[Mapping[str, str] | None, DependsOn.INPUTS] = None
+    """By hospital, the name of its site in the data, unless all sites are named like them."""
     repeat: Annotated[str | None, DependsOn.PROCESS] = None
     """The command that reproduces the run."""
     notes: Annotated[tuple[str, ...] | None, DependsOn.PROCESS] = None
@@ -285,6 +287,7 @@ class Summary:
             sources=self.sources,
             signatures=self.signatures,
             chain_id=self.chain_id,
+            sites=self.sites,
             repeat=self.repeat,
             notes=self.notes,
             unscored=self.unscored,

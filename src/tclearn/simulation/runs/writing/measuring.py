@@ -18,6 +18,7 @@ from ...coalition.bootstrap import Coalition
 from ...coalition.evaluation import with_baseline_models
 from ...coalition.learning.scorable import find_unscored
 from ...coalition.outcome import Outcome
+from ...coalition.sites import name_hospital_sites
 from ...coalition.workers import Workers
 from ...engine.directory import RunDirectory
 from ..measurements.wire_meter import WireMeter
@@ -39,6 +40,7 @@ def begin_summary(scenario: Scenario, coalition: Coalition) -> Summary:
         seed=scenario.seed,
         signatures=Signatures(scenario.signature, provider),
         chain_id=coalition.chain_id.hex(),
+        sites=name_hospital_sites(scenario, coalition.cohort),
         unscored=tuple(unscored) or None,
     )
 

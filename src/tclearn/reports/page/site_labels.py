@@ -1,0 +1,90 @@
+"""Puts the name of a site where a page has the id of its hospital: `北京 (site-4)` for `site-4`.
+
+Ledgers know only ids, and nobody signs the sites' names. So the id stays next to the name, unless
+it is that name in plain letters. Commands and paths keep their ids.
+"""
+
+import re
+from collections.abc import Mapping
+from dataclasses import fields, is_dataclass, replace
+from html import escape, unescape
+from typing import Any, Final
+
+from tclearn.config.names.site_names import hospital_name
+from tclearn.formatting.humanize import printable
+from tclearn.formatting.markup import Markup
+
+from ..charts.chart import QuorumChart
+
+_ID: Final = r"(?<![\w/=-])(?:{})(?![\w-]|/(?!twin)|\.\w)"
+"""One of some ids, unless it is part of a longer name, a path or a setting."""
+_MARKUP: Final = re.compile(
+    r"(?P<kept><(?P<name>code|pre|text|h1|blockquote)\b.*?</(?P=name)>)"
+    r'|(?P<start><[^<>]*? title=")(?P<hint>[^"]*)(?P<end>[^<>]*>)|<[^<>]*>|(?P<text>[^<>]+)',
+    re.DOTALL,
+)
+"""A piece of markup: an element to keep, a tag with or without a tooltip, or text. The text of
+drawings is kept, because it is laid out already."""
+_KEPT_FIELDS: Final = frozenset({"key", "command", "label", "detail"})
+"""The fields of figures that keep ids: anchors, commands, and the small boxes of a diagram."""
+_WORD_LENGTH_MAX: Final = 3
+"""The longest id of a name with accents that is taken for a word, such as `are` for Åre."""
+
+
+class SiteLabels:
+    """The labels of the hospitals whose ids do not show their sites' names."""
+
+    def __init__(self, sites: Mapping[str, str]) -> None:
+        self._labels = {
+            hospital: printable(site if hospital_name(site) == hospital else f"{site} ({hospital})")
+            for hospital, site in sites.items()
+            if _needs_label(hospital, site)
+        }
+        ids = re.compile(_ID.format("|".join(map(re.escape, self._labels))))
+        if any(map(ids.search, sites.values())):
+            self._labels = {}  # a site is called like a hospital, so a name could mean either
+        # A label matches too, so that its id is not labelled again.
+        labels = sorted(self._labels.values(), key=len, reverse=True)
+        self._pattern = re.compile("|".join((*map(re.escape, labels), ids.pattern)))
+
+    def label_text(self, text: str) -> str:
+        """Label the hospitals in a plain text."""
+        return self._pattern.sub(lambda found: self._labels.get(found[0], found[0]), text)
+
+    def label_markup(self, markup: Markup) -> Markup:
+        """Label the hospitals in the text and the tooltips of markup that `tag` has made."""
+        return Markup(_MARKUP.sub(self._label_piece, markup)) if self._labels else markup
+
+    def _label_piece(self, piece: re.Match[str]) -> str:
+        if text := piece["text"] or piece["hint"]:
+            labelled = escape(self.label_text(unescape(text)))
+            return f"{piece['start'] or ''}{labelled}{piece['end'] or ''}"
+        return piece[0]
+
+    def label_figure(self, value: Any) -> Any:
+        """Copy a chart or a diagram, or any value in it, with its hospitals labelled."""
+        if not self._labels:
+            return value
+        if type(value) is str:
+            return self.label_text(value)
+        if type(value) in (tuple, list, frozenset):
+            return type(value)(map(self.label_figure, value))
+        if isinstance(value, Mapping):
+            return dict(map(self.label_figure, value.items()))
+        if isinstance(value, QuorumChart):  # its quorum sets refer to the nodes by their ids
+            nodes = {node: self.label_figure(drawn) for node, drawn in value.nodes.items()}
+            return replace(value, nodes=nodes)
+        if is_dataclass(value) and not isinstance(value, type):
+            names = (field.name for field in fields(value) if field.name not in _KEPT_FIELDS)
+            return replace(value, **{key: self.label_figure(getattr(value, key)) for key in names})
+        return value
+
+
+def _needs_label(hospital: str, site: str) -> bool:
+    """Whether an id hides its site's name, and cannot be mistaken for a word of the page."""
+    if hospital in (site.lower(), f"site-{site.lower()}"):
+        return False
+    if re.fullmatch("[a-z]*", hospital):
+        has_accents = hospital == hospital_name(site) and not site.isascii()
+        return has_accents and len(hospital) > _WORD_LENGTH_MAX
+    return True
