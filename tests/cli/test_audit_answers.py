@@ -9,7 +9,7 @@ import tclearn as api
 from tclearn.ledger.audit.coverage import NOT_CONFIRMED, NOT_JUDGED, NOT_REPLAYED
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.storage.segments import read_records
-from tclearn.reports.audit.answers import _SIGNED, list_sentences
+from tclearn.reports.audit.answers import OFFENCES, list_sentences
 from tests.support.places import ROOT
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
@@ -49,7 +49,7 @@ def test_a_cheater_without_accepted_updates_is_not_in_the_model(run):
 
 
 def test_every_misconduct_has_its_words():
-    assert set(_SIGNED) == set(Misconduct)
+    assert set(OFFENCES) == set(Misconduct)
 
 
 @pytest.mark.parametrize("fate", ["rejected", "roll-back"])

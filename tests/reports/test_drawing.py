@@ -146,6 +146,12 @@ def test_a_logarithmic_axis_shows_the_values_themselves() -> None:
     assert all(f">{value}</text>" in drawn for value in ("0.01", "1", "100"))
 
 
+def test_a_mark_on_a_gap_has_the_colour_of_the_page_s_text() -> None:
+    chart = HeatMap("heat", "", "", X, X, ("1", "2"), ("r",), ((None, 0.1),), Y, (("✕", "○"),))
+    fills = re.findall(r'fill="(#\w+)"[^>]*>[✕○]<', svg(chart, 336))
+    assert fills == [PALETTE["text"][0], "#fff"]
+
+
 def test_a_narrow_logarithmic_axis_has_ticks() -> None:
     line = Line("", (1, 2), (0.21, 0.24), "local")
     chart = LineChart("log", "", "", X, ChartAxis("", log=True), (line,))

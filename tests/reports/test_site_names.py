@@ -35,6 +35,18 @@ training: {{scheme: fedavg, epochs: 1, baselines: none}}
 selection: {{}}
 faults: [{{kind: poison, hospital: site-2, attack: sign-flip, factor: 20}}]
 """
+CONTRAST = """(cell) => {
+    const pen = document.createElement("canvas").getContext("2d");
+    const [ink, ground] = ["color", "backgroundColor"].map((property) => {
+        pen.fillStyle = getComputedStyle(cell)[property];
+        pen.fillRect(0, 0, 1, 1);
+        const [red, green, blue] = [...pen.getImageData(0, 0, 1, 1).data]
+            .map((value) => ((value / 255 + 0.055) / 1.055) ** 2.4);
+        return 0.2126 * red + 0.7152 * green + 0.0722 * blue + 0.05;
+    });
+    return Math.max(ink / ground, ground / ink);
+}"""
+"""The contrast ratio of WCAG between the text of a cell and its background."""
 
 
 @pytest.mark.parametrize(
@@ -127,6 +139,7 @@ def test_long_names_stay_readable_on_a_phone(run, tmp_path):
             assert "北京 (site-2)" in grid.inner_text()
             assert LONG in grid.inner_text()
             assert grid.bounding_box()["width"] < phone["width"]
+            assert grid.locator("td.role-accepted").first.evaluate(CONTRAST) >= 4.5
 
 
 @pytest.mark.slow

@@ -120,9 +120,9 @@ def test_there_is_a_chart_of_every_kind():
 @pytest.mark.parametrize("names", [NAMES, SHORT_NAMES], ids=["long", "short"])
 def test_the_charts_of_a_page_are_readable(browser, tmp_path, names):
     charts = make_charts(names)
-    section = PageSection("charts", "Charts", "", charts)
+    sections = PageSection("charts", "Charts", "", charts), PageSection("name", names[2], "", ())
     file = tmp_path / "page.html"
-    file.write_text(render(Page(kicker="", title="", verdict=None, sections=(section,))), "utf-8")
+    file.write_text(render(Page(kicker="", title="", verdict=None, sections=sections)), "utf-8")
     with opened(browser, file) as found:
         for width in (375, 1280):
             for theme in ("light", "dark"):

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tclearn import load_study
-from tclearn.formatting.parts import Table
+from tclearn.formatting.parts import Table, strip_styles
 from tclearn.reports.charts.chart import BarChart, HeatMap, LineChart
 from tclearn.reports.page.parts import Choice, Part, collect_charts
 from tclearn.reports.study.attackers import attacker_parts
@@ -183,3 +183,27 @@ def test_the_page_has_the_columns_of_the_terminal(tmp_path: Path, make: Any, key
     assert isinstance(table, Table)
     assert list(table.columns[: len(printed.columns)]) == list(printed.columns)
     assert [row[0] for row in table.rows] == [row[0] for row in printed.rows]
+
+
+@pytest.mark.parametrize(
+    ("values", "is_log"),
+    [
+        ((0.0001, 0.001, 0.01, 0.1), True),
+        ((1, 10, 100), False),
+        ((1, 10, 100, 1000), True),
+        ((1, 99, 100), False),
+        ((0, 0.001, 0.01, 0.1), False),
+    ],
+)
+def test_an_axis_is_logarithmic_if_that_separates_its_values(values, is_log):
+    results = quantile_results()
+    cell = results["cells"][0]
+    results["axes"] = [{"name": "rate", "values": list(values)}]
+    results["cells"] = [cell | {"id": str(value), "axes": {"rate": value}} for value in values]
+    assert one(estimate_parts(typed(results))).x.log == is_log
+
+
+def test_the_notes_of_a_study_stand_on_its_first_screen(tmp_path):
+    note = "No model was accepted; those scores are the initial model's"
+    page = study_page(load_study(make_study(tmp_path, quantile_results() | {"notes": [note]})))
+    assert [strip_styles(line) for answer in page.answers for line in answer.lines] == [note]

@@ -39,6 +39,8 @@ class PoisonedUpdate:
     is_clipped: bool
     """Whether the attacker had to clip the update to the norm bound in order to prove that
     bound."""
+    is_forged: bool
+    """Whether the attacker forged the proof of the norm bound instead."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +72,7 @@ def _trace_update(update: Row, tables: RunTables, chain: ChainFacts) -> Poisoned
         round_number=chain.rounds.get(update["slot"]),
         fate=_find_fate(update, chain, is_decided=decision is not None),
         is_clipped=update["over_bound"] and not update["forged"],
+        is_forged=update["forged"],
     )
 
 

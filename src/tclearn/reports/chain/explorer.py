@@ -15,6 +15,7 @@ from tclearn.ledger.format.notice import EvidenceNotice, Notice, summary
 from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
+from ..audit.answers import OFFENCES
 from .blocks import StoredBlock, block_anchor, block_look
 from .branches import ChainTree
 from .picture import COLUMNS_MAX
@@ -132,8 +133,11 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
     if isinstance(body, ModelCandidate):
         yield "claimed score on G", percent(body.global_score)
         yield from describe_submitted(body)
+    elif isinstance(body, EvidenceNotice):
+        culprits = ", ".join(body.culprits) or "nobody"
+        yield "the block alleges", f"{culprits} signed {OFFENCES[body.misconduct]}"
     elif isinstance(body, Notice):
-        yield "the block alleges" if isinstance(body, EvidenceNotice) else "about", summary(body)
+        yield "about", summary(body)
 
 
 def _tabulate_verdicts(tree: ChainTree, stored: StoredBlock) -> Markup | None:

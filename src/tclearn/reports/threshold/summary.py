@@ -116,7 +116,7 @@ def _list_limits(result: _Result) -> Iterator[str]:
     if weakest.members:
         yield f"the weakest are the {weakest.members}"
     if weakest.note and (weakest.members or weakest.stranded or not weakest.certainty.is_settled):
-        yield weakest.note
+        yield f"for the ledger, {weakest.note}"
     yield from result.notes
 
 

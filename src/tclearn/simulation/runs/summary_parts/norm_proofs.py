@@ -122,9 +122,10 @@ def proof_rows(proofs: NormProofs | None, *, is_guided: bool = False) -> Lines:
     poisoned = f" ({proofs.poisoned} poisoned)" if proofs.poisoned else ""
     counted = f"{proofs.proven} of {plural(proofs.updates, 'update')}{poisoned}"
     verifiers = plural(len(proofs.verified_by), "hospital")
-    yield Detail(
-        "proofs", f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
-    )
+    proven = f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
+    if left_out := proofs.updates - proofs.proven:
+        proven += f"; {left_out} did not reach the ledger, not counting those that were postponed"
+    yield Detail("proofs", proven)
     if is_guided:
         return  # every honest update is scaled to the bound
     honest = plural(proofs.honest, "honest update")
