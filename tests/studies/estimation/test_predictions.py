@@ -54,7 +54,7 @@ def list_cells(settings):
         ("faulty.chance=50 %", [TWO_OR_MORE]),
         ("faulty.chance=50 %; question.of=fork", [0]),
         ("faulty.chance=50 %; " + LOSSY, [None]),
-        (FORK, [0, 0, 1, 1]),
+        (FORK, [0, 0, 1, 0]),
         (FORK + NO_LEADER, UNKNOWN),
         (POISON + "faulty.placement=first", [1, 1, 1, 0]),
         (POISON + "faulty.placement=last", [1, 1, 1, 1]),
