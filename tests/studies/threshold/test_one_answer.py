@@ -16,6 +16,7 @@ from tclearn.studies.execution.task import replication_seed
 from tclearn.studies.threshold.break_scenarios import run_ledger_break
 from tclearn.studies.threshold.memberships import list_memberships
 from tests.support.campaign import tries
+from tests.support.networks import IDEAL
 from tests.support.program import called
 from tests.support.studies import Here, planned, run
 from tests.support.thresholds import measure_ledger
@@ -182,6 +183,7 @@ def test_scp_leaves_a_hospital_behind_whose_quorum_decides_without_blocking_it()
     # Bruges is a quorum alone. Ghent follows it, and stops nominating before it accepts a value.
     # Arlon needs that acceptance to begin a ballot, and the two are too few for it to follow them.
     coalition = draw_coalition(96)
+    coalition["network"] |= IDEAL  # on which this seed has that order of messages
     crash = {"kind": "crash", "hospital": "site-2", "at": "0 s"}
     keys = {"scenario": "drawn", "seed": replication_seed(42, 0), "faults": [crash]}
     outcome = run_trial(build_trial(parse(as_yaml({**keys, **coalition}), "drawn")))
