@@ -52,6 +52,12 @@ def test_five_patients_are_enough(fit, impute, usual):
     assert describe(column, fit, impute) == describe(column, fit, impute, hides=False)
 
 
+@pytest.mark.parametrize(("fit", "impute"), FITS)
+def test_a_flag_of_four_patients_is_scaled_about_like_one_of_five(fit, impute):
+    four, five = (describe(1.0 * (count > ROWS), fit, impute)[1] for count in (4, 5))
+    assert four["deviation"] == pytest.approx(five["deviation"], rel=0.1)
+
+
 def test_five_patients_with_different_values_are_scaled_as_usual():
     assert describe(ROWS**2.0, rows=ROWS[:5]) == describe(ROWS**2.0, rows=ROWS[:5], hides=False)
 
