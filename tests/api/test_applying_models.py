@@ -132,6 +132,16 @@ def test_predict_gives_the_scores_of_the_model_in_any_number_of_blocks(tmp_path,
     assert model.predict(tmp_path / "visits.csv").equal(expected)
 
 
+def test_predict_ignores_the_default_type_of_torch(tmp_path):
+    write_visits(tmp_path, 1)
+    model = untrained(tmp_path / "a.yaml")
+    torch.set_default_dtype(torch.float64)
+    try:
+        assert model.predict(tmp_path / "visits.csv").dtype == torch.float32
+    finally:
+        torch.set_default_dtype(torch.float32)
+
+
 def test_truths_are_read_however_a_frame_holds_them():
     case = ROOT / "tests" / "cases" / "tables" / "applied-differently"
     model, frame = untrained(case / "scenario.yaml"), pd.read_csv(case / "visits.csv")
