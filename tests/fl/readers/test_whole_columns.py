@@ -35,7 +35,9 @@ def test_a_cast_reads_only_what_the_patterns_do(cells, separators):
     np.testing.assert_array_equal(found.unclear, expected.unclear)
 
 
-@pytest.mark.parametrize("dtype", ["int8", "float64", "float32", "Int64", "category", "string"])
+@pytest.mark.parametrize(
+    "dtype", ["int8", "float64", "float32", ">f8", "Int64", "category", "string"]
+)
 def test_a_typed_series_is_read_like_a_list(dtype):
     cells = [2, -9, 1, 98, 2]
     expected = [2, np.nan, 1, np.nan, 2]
