@@ -2,14 +2,16 @@
 
 import shutil
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 import tclearn as api
+from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.coverage import NOT_CONFIRMED, NOT_JUDGED, NOT_REPLAYED
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.storage.segments import read_records
-from tclearn.reports.audit.answers import OFFENCES, list_sentences
+from tclearn.reports.audit.answers import OFFENCES, describe_misconduct, list_sentences
 from tests.support.places import ROOT
 from tests.support.program import tclearn
 from tests.support.recorded import recorded
@@ -35,6 +37,16 @@ def test_a_cheater_and_its_earlier_updates_are_named_in_80_columns(run):
     assert f"{CHEATER} is convicted of signing an update with an invalid norm proof" in words
     assert f"still builds on accepted updates by {CHEATER}." in words
     assert text.endswith("\nVALID\n")
+
+
+def test_a_cheater_is_not_blamed_for_a_changed_model_file(run, tmp_path):
+    copy = shutil.copytree(run, tmp_path / "run")
+    for file in filter(Path.is_file, (copy / "blobs").rglob("*")):
+        file.chmod(0o644)
+        file.write_bytes(b"changed")
+    report = audit_run(copy)
+    assert report.changed_models
+    assert any("Anybody with the files" in line for line in describe_misconduct(report))
 
 
 def test_long_limits_are_wrapped_in_a_pipe(run):
