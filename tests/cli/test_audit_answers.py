@@ -11,7 +11,8 @@ from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.coverage import NOT_CONFIRMED, NOT_JUDGED, NOT_REPLAYED
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.storage.segments import read_records
-from tclearn.reports.audit.answers import OFFENCES, describe_misconduct, list_sentences
+from tclearn.reports.audit.answers import describe_misconduct, list_sentences
+from tclearn.reports.offences import OFFENCES
 from tests.support.places import ROOT
 from tests.support.program import tclearn
 from tests.support.recorded import recorded

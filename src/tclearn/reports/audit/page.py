@@ -10,7 +10,7 @@ from tclearn.simulation.runs.summary import read_summary_or_unknown
 
 from ..answers import Answer
 from ..page.parts import Page, PageSection, Verdict
-from ..site_names import name_sites
+from ..page.site_names import name_sites
 from .answers import list_answers
 from .contributors import contributor_table
 from .grid import tabulate_copies

@@ -15,7 +15,7 @@ from tclearn.ledger.format.notice import EvidenceNotice, Notice, summary
 from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
-from ..audit.answers import OFFENCES
+from ..offences import OFFENCES
 from .blocks import StoredBlock, block_anchor, block_look
 from .branches import ChainTree
 from .picture import COLUMNS_MAX

@@ -5,10 +5,10 @@ from dataclasses import replace
 
 from tclearn.formatting.parts import Span, Table
 
-from .charts.chart import Chart
-from .page.parts import Absent, Page, PageSection, Part
-from .page.site_labels import SiteLabels
-from .sequence.diagram import Diagrams
+from ..charts.chart import Chart
+from ..sequence.diagram import Diagrams
+from .parts import Absent, Page, PageSection, Part
+from .site_labels import SiteLabels
 
 
 def name_sites(page: Page, sites: Mapping[str, str] | None) -> Page:
