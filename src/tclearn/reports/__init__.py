@@ -14,5 +14,5 @@ The package is layered. Each part imports only the parts in the rows below it:
     page, notebook                 a page as one HTML file; charts in a notebook
     drawing                        draws charts and diagrams as SVG, or as files for a paper
     chain, sequence                pictures of a ledger's blocks; sequence diagrams of consensus
-    answers, charts                labelled answers; charts as values, with colours and layouts
+    answers, charts, offences      labelled answers; charts as values; misconduct in words
 """
