@@ -178,11 +178,13 @@ def _find_contradiction(log: ReplicaAudit, copy: ReplicaAudit, pin: KnownRoot) -
         return pin.describe_rollback(size)
     if log.keys.launch_id != copy.keys.launch_id or find_divergence(log, copy) is not None:
         return None  # the comparison of blocks reports it
-    if _is_other_continuation(prefix.last.seal, block_at(copy.directory, size - 1).seal, log.owner):
+    ours, theirs = prefix.last.seal, block_at(copy.directory, size - 1).seal
+    # All members must adopt another nonce, whereas a quorum can sign a truncated log again.
+    if size < pin.size and ours.nonce == theirs.nonce:
+        return pin.describe_rollback(size)
+    if _is_other_continuation(ours, theirs, log.owner):
         is_same = hash_content(log.directory, size) == hash_content(copy.directory, size)
         return None if is_same else pin.describe_rewrite(prefix.root)
-    if size < pin.size:
-        return pin.describe_rollback(size)
     return None if prefix.root == pin.root else pin.describe_rewrite(prefix.root)
 
 

@@ -1,6 +1,7 @@
 """Two continuations of one run convict nobody, and a liar gains nothing from a restart."""
 
 import shutil
+from contextlib import nullcontext
 from dataclasses import replace
 
 import pytest
@@ -35,7 +36,7 @@ from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.runs.stored.walk import walk
 from tests.support import damage
 from tests.support.audit_scenes import Continuation
-from tests.support.interruption import resume, stop_at_height, stopped_after
+from tests.support.interruption import AtHeight, resume, stop_at_height, stopped_after
 from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow
@@ -300,3 +301,20 @@ def test_witnesses_of_another_continuation_show_no_rewrite(tmp_path):
     shutil.copytree(backup / "ledger" / H1, first / "ledger" / H1, dirs_exist_ok=True)
     damage.sign_alone(first / "ledger" / H1, load_run(first).scenario.seed)
     assert audit_run(first).exit_status == 3
+
+
+def test_new_signatures_hide_neither_a_rollback_nor_a_dropped_verdict(tmp_path):
+    scenario = load("fedavg", [*SMALL, "signature=ML-DSA-44", "training.baselines=none"])
+    first = stop_at_height(scenario, tmp_path / "first", 1)
+    short, dropped = (shutil.copytree(first, tmp_path / name) for name in ("short", "dropped"))
+    kept = AuditOptions(copies=(resume(first).path / "ledger" / H1,))
+
+    stop = AtHeight(3)
+    resume(short, stop.progress, stopping=lambda: nullcontext(stop))
+    assert steps_of(short)[-1].block.core.height in (2, 3)
+    assert [each.code for each in audit_run(short, kept).findings] == ["ROLLED_BACK"]
+
+    replica = resume(dropped).path / "ledger" / H1
+    damage.drop_verdict(replica)
+    damage.sign_alone(replica, scenario.seed)
+    assert {each.code for each in audit_run(dropped, kept).findings} == {"REWRITTEN"}
