@@ -270,3 +270,14 @@ def test_a_run_with_downlinks_and_tcp_resumes_with_the_same_trace(tmp_path):
     run_with_copy(load("fedavg", settings), whole, cut, height=3)
     assert resume(cut).status == "finished"
     assert (cut / "trace.jsonl").read_bytes() == (whole / "trace.jsonl").read_bytes()
+
+
+def test_a_refused_attempt_leaves_none_of_its_large_results(tmp_path, monkeypatch):
+    settings = ("rounds=2", "hospitals=4", "model={kind: mlp, hidden: [64]}", "selection={}")
+    cut = stop_at_height(load("fedavg", (*settings, *CHEAPER)), tmp_path / "cut")
+    (cut / "unfinished/work/log").write_bytes(b"")
+    files, learn = read_files(cut), batch_training.learn
+    monkeypatch.setattr(batch_training, "learn", lambda *arguments: learn(*arguments) * 1.001)
+    with pytest.raises(StoreError, match="the run is unchanged"):
+        resume(cut)
+    assert read_files(cut) == files

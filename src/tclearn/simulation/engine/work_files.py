@@ -135,6 +135,7 @@ class WorkFiles:
                 os.ftruncate(self._log, self._earlier_bytes)
             for name in self._added:
                 (self._folder / name.hex()).unlink(missing_ok=True)
+            self._large -= self._added  # or removing the attempt's blobs would bring them back
 
     def __enter__(self) -> Self:
         return self
