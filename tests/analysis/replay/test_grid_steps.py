@@ -49,6 +49,13 @@ def run_with_errors(folder, steps_by_author, *settings):
         return recorded(folder, *settings, text=SMALL)
 
 
+def add_to_aggregate(folder, steps):
+    rounded = chain.round_to_grid
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(chain, "round_to_grid", lambda values: rounded(values) + steps * GRID_STEP)
+        return recorded(folder, MEDIAN, text=SMALL)
+
+
 def assert_only_not_reproduced(run, *options):
     for words in ("audit", run, *L5), ("replay", run):
         done = tclearn(*words, *options)
@@ -62,12 +69,8 @@ def test_one_step_is_not_reproduced_and_the_advised_command_accepts_it(tmp_path,
     assert_only_not_reproduced(run_with_errors(tmp_path, {"hospital-2": 1}, *settings))
 
 
-def test_a_step_in_the_aggregation_accuses_neither_leader_nor_validators(tmp_path, monkeypatch):
-    rounded = chain.round_to_grid
-    with monkeypatch.context() as patch:
-        patch.setattr(chain, "round_to_grid", lambda values: rounded(values) + GRID_STEP)
-        run = recorded(tmp_path, MEDIAN, text=SMALL)
-    assert_only_not_reproduced(run)
+def test_a_step_in_the_aggregation_accuses_neither_leader_nor_validators(tmp_path):
+    assert_only_not_reproduced(add_to_aggregate(tmp_path, 1))
 
 
 @pytest.mark.parametrize(
@@ -113,3 +116,31 @@ def test_a_tolerance_accepts_an_own_attack_that_rounds_otherwise(tmp_path, monke
     here = replace(provenance(), environment={"processor": "other"})
     monkeypatch.setattr(inputs, "provenance", lambda: here)
     assert_only_not_reproduced(tmp_path / "run", "--allow-code")
+
+
+def claim_another_machine(run):
+    (run / "run.json").write_text(json.dumps(summary(run) | {"resumed_in": [{"torch": "0"}]}))
+    return run
+
+
+def change_score(folder):
+    run = recorded(folder, text=SMALL)
+    stated = summary(run)
+    stated["global_score"]["final"] += 1
+    (run / "run.json").write_text(json.dumps(stated))
+    return run
+
+
+@pytest.mark.parametrize(
+    ("make", "status"),
+    [
+        (lambda folder: run_with_errors(folder, {"hospital-2": 1}), 0),
+        (lambda folder: run_with_errors(folder, {"hospital-2": 200}), 3),
+        (lambda folder: add_to_aggregate(folder, 200), 3),
+        (change_score, 3),
+    ],
+    ids=["rounding", "update", "aggregate", "result"],
+)
+def test_an_unsigned_claim_of_another_machine_widens_no_tolerance(tmp_path, make, status):
+    run = claim_another_machine(make(tmp_path))
+    assert audit(run, *L5, "--tolerance", "50%")[0] == status
