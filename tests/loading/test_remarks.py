@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from tclearn.fl.data.advice.unit_warnings import compare_units
+from tclearn.fl.data.advice.unit_warnings import compare_units, find_median
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
@@ -110,6 +110,11 @@ def test_only_the_column_with_another_unit_gets_a_remark(tmp_path):
     (remark,) = remarks_on(tmp_path, z=NORMAL, shifted=NORMAL + 4 * AT_A, creatinine=creatinine)
     assert remark.startswith("creatinine:")
     assert "times as large at 'a'" in remark
+
+
+@pytest.mark.parametrize("values", [[3.0], [4.0, 1.0, 1.0, 2.0], [1.0, -0.0, -1.0]])
+def test_a_median_prints_like_that_of_numpy(values):
+    assert str(find_median(np.array(values))) == str(np.median(values))
 
 
 @pytest.mark.parametrize("shape", [lambda z: z, lambda z: np.exp(2 * z), lambda z: np.exp(z) - 1.6])

@@ -178,7 +178,7 @@ def describe_odd_site(medians: Mapping[str, float], low_site: str, high_site: st
 def find_median(values: Measurements) -> float:
     """Return `np.median` by sorting, which is several times as fast if values repeat."""
     ordered = np.sort(values, axis=None)
-    return float(ordered[(len(ordered) - 1) // 2] + ordered[len(ordered) // 2]) / 2
+    return float(ordered[[(len(ordered) - 1) // 2, len(ordered) // 2]].mean())
 
 
 def _measure_size(values: Measurements) -> _Size:
