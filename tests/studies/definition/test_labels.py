@@ -50,6 +50,25 @@ def test_an_axis_that_acts_in_some_cell_is_accepted(text):
     check_axes(planned(text))
 
 
+@pytest.mark.parametrize(
+    ("sweep", "settings", "expected"),
+    [
+        ("network.reordering: [0 %, 1 %]", (), {(False, 10**8)}),
+        ("network.order: [fifo, free]", (), {(False, 10**8)}),
+        ("network.retransmit: [1 s, never]", ("network=ring",), {(False, 10**8)}),
+        ("network.retransmit: [1 s, 2 s]", (), {(True, 10**8)}),
+        ("network.bandwidth: [unlimited, 1 Gbit/s]", (), {(True, None)}),
+        ("network.bandwidth: [unlimited, 1 Gbit/s]", ("network.uplink=1 Mbit/s",), {(True, 10**6)}),
+        ("n: {usual: {}, lan: {network.bandwidth: 1 Gbit/s}}", (), {(True, 10**8), (True, None)}),
+    ],
+)
+def test_an_axis_of_one_network_key_changes_nothing_else(sweep, settings, expected):
+    study = planned(LATENCY + f"sweep: {{{sweep}}}", *settings)
+    for each in (study, planned(resolved_yaml(study.file))):
+        networks = [family.task.scenario.network for family in each.families]
+        assert {(network.tcp, network.uplink_of("hospital-1")) for network in networks} == expected
+
+
 @pytest.mark.parametrize("protocol", ["pbft", "scp"])
 def test_a_split_has_as_many_twins_as_its_label_and_forks_as_theory_says(tmp_path, protocol):
     text = "study: s\nfaulty: {count: all, fault: split}\nquestion: {kind: rate, of: fork}\n"
