@@ -28,6 +28,7 @@ MASKED = "{protection: masking, proof.norm_bound: 1}"
         ),
         (SCORE + "fidelity: learning\nsweep: {ledger.witnesses: [2, 3]}", "fidelity: full"),
         (SCORE + "sweep: {training.decay_biases: [true, false]}", "weight_decay"),
+        (SCORE + "sweep: {validation.conformal: [none, {}]}", "rounds"),
     ],
 )
 def test_an_axis_that_cannot_act_is_refused_unless_it_is_stored(tmp_path, text, advice):
@@ -43,6 +44,8 @@ def test_an_axis_that_cannot_act_is_refused_unless_it_is_stored(tmp_path, text, 
     [
         STUDY + "question: {kind: mean, of: round_us}\nsweep: {model.hidden: [[8], [64]]}",
         SCORE + "sweep: {training.decay_biases: [true, false], training.weight_decay: [0, 0.1]}",
+        SCORE + "sweep: {training.pipeline: [true, false]}",
+        SCORE + "sweep: {protection: [{transport: none}, {transport: hybrid}]}",
         LATENCY + "sweep: {size: {small: {}, large: {hospitals: 7, model.hidden: [64]}}}",
     ],
 )

@@ -5,7 +5,7 @@ Its table would show no difference between them, and so claim that the setting d
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import combinations
+from itertools import combinations, compress
 from typing import Any, Final
 
 from tclearn.config.notes.choices import list_leaves
@@ -110,12 +110,13 @@ def _explain(
     for key in dict.fromkeys([*values, *other_values]):
         if values.get(key) == other_values.get(key):
             continue
+        having = list(compress(scenarios, (key in values, key in other_values)))
         causes = (
             condition
             for condition in conditions
             if any(is_within(key, section) for section in condition.keys.split())
             and condition.keys != _PARTLY_IDLE
-            and all(map(condition.applies, scenarios))
+            and all(map(condition.applies, having))
         )
         if (cause := next(causes, None)) is None:
             return {}
