@@ -2,6 +2,7 @@
 
 import inspect
 import re
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
@@ -13,49 +14,82 @@ from tclearn.cli.groups import COMMAND_GROUPS
 INTRODUCTION = """\
 # Commands
 
-This page describes every command and its options. `tclearn COMMAND --help` prints the same \
-information, and `make docs` generates the page from it.
+This page describes every command, with its options. `tclearn COMMAND --help` \
+prints the same information, and `make docs` generates the page from it.
 
 G is the shared validation set, L is a hospital's local validation set, and T is the test set."""
+SHARED_USES_MIN = 4
+"""An option that means the same in this many commands is described only once."""
 
 
 def page() -> str:
     """Return the page in Markdown."""
     program: Any = typer.main.get_command(app)
     root = program.context_class(program, info_name="tclearn")
-    blocks = [INTRODUCTION, *_describe(program, root)]
-    for title, names in COMMAND_GROUPS.items():
+    grouped = {
+        title: [context for name in names for context in _list_with_subcommands(name, root)]
+        for title, names in COMMAND_GROUPS.items()
+    }
+    shared = _find_shared_options([each for contexts in grouped.values() for each in contexts])
+    blocks = [INTRODUCTION, *_describe(root, []), "## Shared options"]
+    blocks += ["Each command below lists those that it takes.", _format_parameters(shared)]
+    for title, contexts in grouped.items():
         blocks.append(f"## {title}")
-        for name in names:
-            blocks += _describe_with_subcommands(name, root)
+        for context in contexts:
+            blocks.append(f"{'#' * (len(context.command_path.split()) + 1)} {context.command_path}")
+            blocks += _describe(context, shared)
     return "\n\n".join(blocks) + "\n"
 
 
-def _describe_with_subcommands(name: str, parent: Any) -> Iterator[str]:
-    """Yield the Markdown blocks of a command, and then those of its subcommands."""
+def _list_with_subcommands(name: str, parent: Any) -> Iterator[Any]:
+    """Yield the context of a command, and then those of its subcommands."""
     command = parent.command.commands[name]
     context = command.context_class(command, info_name=name, parent=parent)
-    yield f"{'#' * (len(context.command_path.split()) + 1)} {context.command_path}"
-    yield from _describe(command, context)
+    yield context
     for subcommand in getattr(command, "commands", ()):
-        yield from _describe_with_subcommands(subcommand, context)
+        yield from _list_with_subcommands(subcommand, context)
 
 
-def _describe(command: Any, context: Any) -> Iterator[str]:
-    """Yield a command's usage, description, parameters and examples."""
-    usage = " ".join([context.command_path, *command.collect_usage_pieces(context)])
-    yield f"```text\n{usage}\n```"
-    yield from _format_paragraphs(command.help)
-    rows = []
-    for parameter in command.params:
+def _list_parameters(context: Any) -> Iterator[tuple[str, str]]:
+    """Yield the name and the meaning of each visible argument and option of a command."""
+    for parameter in context.command.params:
         if record := parameter.get_help_record(context):
             name, meaning = record
             if parameter.param_type_name == "argument":
                 name = (parameter.metavar or parameter.name.upper()).strip("[].")
-            rows.append(f"- `{name}`: {_escape(_spell_out_range(meaning))}")
-    if rows:
-        yield "\n".join(rows)
-    yield from _format_paragraphs(command.epilog)
+            yield name, meaning
+
+
+def _find_shared_options(contexts: list[Any]) -> list[tuple[str, str]]:
+    """Return the optional flags that many commands have, each with its most common meaning."""
+    uses = Counter(each for context in contexts for each in _list_parameters(context))
+    meanings: dict[str, str] = {}
+    for (name, meaning), count in uses.most_common():
+        if name.startswith("-") and count >= SHARED_USES_MIN and "required" not in meaning:
+            meanings.setdefault(name, meaning)
+    return sorted(meanings.items())
+
+
+def _describe(context: Any, shared: list[tuple[str, str]]) -> Iterator[str]:
+    """Yield a command's usage, description, parameters and examples."""
+    command = context.command
+    yield f"`{' '.join([context.command_path, *command.collect_usage_pieces(context)])}`"
+    yield from _format_paragraphs(command.help)
+    parameters = list(_list_parameters(context))
+    if own := [each for each in parameters if each not in shared]:
+        yield _format_parameters(own)
+    if names := [
+        f"`{name.split()[0]}`" for name, meaning in parameters if (name, meaning) in shared
+    ]:
+        yield f"[Shared options](#shared-options): {', '.join(names)}."
+    # An example without options repeats the usage, and a group's repeat those of its commands.
+    if " --" in (command.epilog or "") and not (context.parent and hasattr(command, "commands")):
+        yield from _format_paragraphs(command.epilog)
+
+
+def _format_parameters(parameters: list[tuple[str, str]]) -> str:
+    """Return arguments and options as a list in Markdown."""
+    return "\n".join(f"- `{name}`: {_escape(_spell_out_range(text))}" for name, text in parameters)
 
 
 def _spell_out_range(meaning: str) -> str:
@@ -69,7 +103,7 @@ def _format_paragraphs(text: str | None) -> Iterator[str]:
     for paragraph in filter(None, inspect.cleandoc(text or "").split("\n\n")):
         if paragraph.startswith("\b\nExamples:"):
             commands = "\n".join(line.strip() for line in paragraph.splitlines()[2:])
-            yield f"Examples:\n\n```sh\n{commands}\n```"
+            yield f"```sh\n{commands}\n```"
         elif paragraph.startswith("\b"):
             yield f"```text{paragraph[1:]}\n```"
         else:

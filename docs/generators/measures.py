@@ -52,8 +52,8 @@ def _write_table(rows: list[dict[str, str]]) -> Iterator[str]:
     constant = [column for column in SENTENCES if all(row[column] == first[column] for row in rows)]
     if constant:
         for column in constant:
-            alternatives = first[column].replace(", ", " or ")
-            yield SENTENCES[column].format(alternatives)
+            if first[column] != "neither":
+                yield SENTENCES[column].format(first[column].replace(", ", " or "))
         yield ""
     columns = [column for column in first if column not in constant]
     yield f"| {' | '.join(columns)} |"
