@@ -12,6 +12,7 @@ from tclearn.ledger.audit import AuditOptions, Judgement, audit_run
 from tclearn.ledger.storage import segments
 from tclearn.loading.scenario import load
 from tclearn.simulation.runs.reading.anchoring import build_anchor
+from tclearn.simulation.runs.reading.sharing import share_run
 from tclearn.simulation.runs.writing.running import run
 from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import resume, run_with_copy
@@ -89,6 +90,20 @@ def test_the_audit_names_the_remedy_for_lost_blocks(killed, cut):
         for each in (cut, killed[0].path)
     ]
     assert names[0] == names[1]
+
+
+@pytest.mark.parametrize(
+    "vouch",
+    [build_anchor, lambda run: share_run(run, run.with_name("copy"))],
+    ids=["anchor", "share"],
+)
+def test_anchored_and_shared_blocks_cannot_be_lost(cut, monkeypatch, vouch):
+    flushed = set()
+    monkeypatch.setattr(
+        system, "flush", lambda descriptor: flushed.add(os.fstat(descriptor).st_ino)
+    )
+    vouch(cut)
+    assert [path.stat().st_ino in flushed for path in cut.glob("ledger/*/*.seg")] == [True] * 4
 
 
 def test_nothing_is_excused_against_an_anchor(killed, cut):
