@@ -195,7 +195,8 @@ def _is_other_continuation(ours: Seal, theirs: Seal, owner: NodeId) -> bool:
     the owner, which cannot make those.
     """
     our_entries, their_entries = (
-        [entry for entry in (*seal.verdicts, *seal.votes) if entry.node != owner]
+        [verdict for verdict in seal.verdicts if verdict.node != owner]
+        + [vote for vote in seal.votes if vote.node != owner]
         for seal in (ours, theirs)
     )
     is_signed_again = bool(our_entries) and not any(entry in their_entries for entry in our_entries)
