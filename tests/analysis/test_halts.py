@@ -12,6 +12,7 @@ from tclearn.simulation.consensus_only.minimise import minimise
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
+from tclearn.simulation.runs.measurements.timeout_advice import suggest_timeouts
 from tests.support.unlike_trust import (
     any_of,
     core_with,
@@ -154,3 +155,16 @@ def test_a_dead_link_elsewhere_does_not_hide_a_short_timeout(tmp_path):
 def test_an_outage_that_has_not_begun_does_not_set_the_advised_time_limit(tmp_path):
     run = store_run(tmp_path, faults=[crash("d", at="50 min", recover="1 h")], time_limit="100 ms")
     assert advise(run)[0].settings == ("time_limit=1 s",)
+
+
+def test_no_longer_timeout_is_advised_for_updates_that_were_lost(tmp_path):
+    network = {"loss": "60 %", "retransmit": "never"}
+    run = store_run(tmp_path, network=network, training={"scheme": "fedavg", "baselines": "none"})
+    (warning,) = (text for text in run.facts.warnings if "network.retransmit" in text)
+    assert "timeout" not in warning
+
+
+def test_an_advised_timeout_is_a_whole_number_of_seconds(tmp_path):
+    run = store_run(tmp_path, protocol={"proposal_timeout": "1234567 us"})
+    advised = suggest_timeouts("proposal_timeout", run.facts.accounts, ())
+    assert advised == ("protocol.proposal_timeout=13 s",)
