@@ -66,13 +66,28 @@ BEGINNINGS = {"svg": b"<svg", "pdf": b"%PDF", "png": b"\x89PNG"}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["\x1b[2J", "\\x1b[2J", "\0", "\ud800", "\uffff", "\\u0000"])
+@pytest.mark.parametrize("name", ["\x1b[2J", "\0", "\ud800", "\uffff"])
 def test_a_name_that_no_drawing_can_hold_does_not_end_the_program(name: str) -> None:
     bars = (Bars(name, (1,), "global"),) * 2
     radar = RadarChart("radar", name, name, (name,), bars)
     for drawn in svg(radar, 300), svg(BarChart("bars", name, name, X, Y, (name,), bars), 300):
         assert "\N{REPLACEMENT CHARACTER}" in drawn
         assert name not in drawn
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["\\x1b[2J", "\\u0000", "A\\n", "ICU\\", '\\"', "`${a}`\\"])
+def test_a_backslash_is_drawn_as_it_is(name: str, tmp_path) -> None:
+    bars = (Bars(name, (1,), "global"), Bars("other", (1,), "local"))
+    charts = (
+        RadarChart("radar", name, name, (name,), bars),
+        BarChart("bars", name, name, X, Y, (name,), bars),
+    )
+    for chart in charts:
+        assert unescape(svg(chart, 300)).count(f">{name}<") == 2  # on the axis and in the legend
+    for form, beginning in BEGINNINGS.items():
+        for file in write_figures(charts, tmp_path, form):
+            assert file.read_bytes().startswith(beginning)
 
 
 def test_names_along_an_axis_are_drawn_as_they_are() -> None:

@@ -59,9 +59,11 @@ distinguishes them from a user's files."""
 
 _VERSION: Final = "6.4"
 """The version of Vega-Lite; vl-convert contains several."""
-_UNDRAWABLE: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\\\ud800-\udfff\ufffe\uffff]")
-"""Characters that SVG forbids, and the backslash: vl-convert interprets escapes, and aborts the
-process if the result is not valid SVG.
+_UNDRAWABLE: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+"""Characters that SVG forbids."""
+_BACKSLASH: Final = "\ufdd0"
+"""The noncharacter that stands in for a backslash while a chart is drawn: vl-convert interprets
+escapes, and aborts the process if the result is not valid SVG.
 """
 _MISREAD: Final = re.compile(
     r'(?<![^"])(if|constructor|hasOwnProperty|isPrototypeOf|propertyIsEnumerable|to(?:Locale)?String'
@@ -106,7 +108,8 @@ def _draw_with_vega(chart: VegaChart, width_px: int, background: str | None) -> 
     # file.
     defined = (name for start, name in _ID.findall(drawn) if start == ' id="')
     ids = {name: f"{chart.key}-{width_px}-{number}" for number, name in enumerate(defined)}
-    return _ID.sub(lambda match: match[1] + ids[match[2]], drawn).replace(_GUARD, "")
+    drawn = _ID.sub(lambda match: match[1] + ids[match[2]], drawn)
+    return drawn.replace(_GUARD, "").replace(_BACKSLASH, "\\")
 
 
 def write_figures(charts: Sequence[Chart | Diagram], folder: Path, form: Format) -> list[Path]:
@@ -175,7 +178,8 @@ def _drawable(value: Any) -> Any:
         case int() if abs(value) >= 2**53:
             return float(value)
         case str():
-            return _MISREAD.sub(rf"\1{_GUARD}", _replace_undrawable(value))
+            text = _replace_undrawable(value).replace("\\", _BACKSLASH)
+            return _MISREAD.sub(rf"\1{_GUARD}", text)
         case dict():
             return {key: _drawable(item) for key, item in value.items()}
         case list() | tuple():
