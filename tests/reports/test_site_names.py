@@ -62,6 +62,14 @@ CONTRAST = """(cell) => {
         ({"site-1": "北京"}, "北京 (site-1)", None),
         ({"st-mary": "St. Mary", "zurich": "Zürich"}, "st-mary, zurich", "St. Mary, Zürich"),
         ({"hospital-1": "Bonn"}, "hospital-1", "Bonn (hospital-1)"),
+        ({"site-1": "東京\u3000病院\r\n2\xa0F"}, "site-1", "東京 病院 2 F (site-1)"),
+        ({"site-1": "پیش\u200cگیری\u200f"}, "site-1", "پیش\u200cگیری\u200f (site-1)"),
+        ({"site-1": "北京\u202e\0"}, "site-1", "北京\\u202e\\x00 (site-1)"),
+        (
+            {"zurich": "Zürich", "zurich-nord": "zurich nord"},
+            "zurich, zurich-nord, zurich nord",
+            "Zürich, zurich nord, zurich nord",
+        ),
         ({"site-101": "101"}, "site-101", None),
         ({"other": "Other", "are": "Åre", "a": "北京"}, "a few other sites are", None),
         ({"hospital-1": "hospital-2", "hospital-2": "Bonn"}, "hospital-1, hospital-2", None),
@@ -142,10 +150,39 @@ def test_long_names_stay_readable_on_a_phone(run, tmp_path):
             assert grid.locator("td.role-accepted").first.evaluate(CONTRAST) >= 4.5
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("sites", "status"), [(None, 0), (SITES | {"site-2": "x"}, 1)])
-def test_a_replay_checks_the_sites_that_a_run_names(run, tmp_path, sites, status):
-    copy = shutil.copytree(run, tmp_path / "run")
+def copy_with_sites(run, folder, sites):
+    copy = shutil.copytree(run, folder / "run")
     summary = json.loads((copy / "run.json").read_text("utf-8"))
-    (copy / "run.json").write_text(json.dumps(summary | {"sites": sites}), "utf-8")
-    assert called("audit", copy, "--level", "L5", "--data", run.parent / "table.csv")[0] == status
+    del summary["sites"]
+    (copy / "run.json").write_text(json.dumps(summary | ({"sites": sites} if sites else {})))
+    return copy
+
+
+def audit_with_data(copy, run):
+    return called("audit", copy, "--level", "L5", "--data", run.parent / "table.csv")[0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("sites", "status"), [(SITES, 0), (None, 1), (SITES | {"site-2": "x"}, 1)])
+def test_a_replay_checks_the_sites(run, tmp_path, sites, status):
+    assert audit_with_data(copy_with_sites(run, tmp_path, sites), run) == status
+
+
+@pytest.mark.slow
+def test_a_run_of_another_build_need_not_name_its_sites(run, tmp_path, monkeypatch):
+    monkeypatch.setattr("tclearn.simulation.runs.reading.inputs.written_by", lambda *_: False)
+    assert audit_with_data(copy_with_sites(run, tmp_path, None), run) == 0
+
+
+@pytest.mark.slow
+def test_edited_sites_neither_reword_a_page_nor_pass_as_audited(run, tmp_path):
+    words = dict.fromkeys(("VALID", "INVALID", "correctly signed", "No"), "forged")
+    copy = copy_with_sites(run, tmp_path, words | {"site-2": "Москва"})
+    assert "forged(" not in read_words(render(run_page(load_run(copy))))
+
+    called("audit", copy, "--report", tmp_path / "audit.html")
+    page = (tmp_path / "audit.html").read_text("utf-8")
+    assert "forged(" not in read_words(page)
+    opening = read_words(page.partition("</header>")[0])
+    assert "Москва(site-2)" in opening
+    assert "sites*" in opening

@@ -58,7 +58,8 @@ def audit_page(report: AuditReport, paths: ReportPaths) -> Page:
         opens_with_verdict=True,
         has_scripts=False,
     )
-    return name_sites(page, read_summary_or_unknown(paths.subject.root).sites)
+    hospitals = {*report.missing, *(replica.node for replica in report.replicas)}
+    return name_sites(page, read_summary_or_unknown(paths.subject.root).sites, hospitals)
 
 
 def judge_audit(report: AuditReport, words: str) -> Verdict:

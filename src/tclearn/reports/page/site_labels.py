@@ -29,6 +29,8 @@ _KEPT_FIELDS: Final = frozenset({"key", "command", "label", "detail"})
 """The fields of figures that keep ids: anchors, commands, and the small boxes of a diagram."""
 _WORD_LENGTH_MAX: Final = 3
 """The longest id of a name with accents that is taken for a word, such as `are` for Åre."""
+_WITHOUT_MARKS: Final = re.compile(r"[^\u200c-\u200f]+")
+"""Text without the invisible joiners and direction marks that Persian, for example, needs."""
 
 
 class SiteLabels:
@@ -36,16 +38,17 @@ class SiteLabels:
 
     def __init__(self, sites: Mapping[str, str]) -> None:
         self._labels = {
-            hospital: printable(site if hospital_name(site) == hospital else f"{site} ({hospital})")
+            hospital: _clean(site if hospital_name(site) == hospital else f"{site} ({hospital})")
             for hospital, site in sites.items()
             if _needs_label(hospital, site)
         }
         ids = re.compile(_ID.format("|".join(map(re.escape, self._labels))))
-        if any(map(ids.search, sites.values())):
+        if any(site in self._labels for site in sites.values()):
             self._labels = {}  # a site is called like a hospital, so a name could mean either
-        # A label matches too, so that its id is not labelled again.
-        labels = sorted(self._labels.values(), key=len, reverse=True)
-        self._pattern = re.compile("|".join((*map(re.escape, labels), ids.pattern)))
+        # Labels and the names of sites match too, so that an id inside them is left alone.
+        names = (*self._labels.values(), *filter(ids.search, sites.values()))
+        kept = map(re.escape, sorted(names, key=len, reverse=True))
+        self._pattern = re.compile("|".join((*kept, ids.pattern)))
 
     def label_text(self, text: str) -> str:
         """Label the hospitals in a plain text."""
@@ -78,6 +81,11 @@ class SiteLabels:
             names = (field.name for field in fields(value) if field.name not in _KEPT_FIELDS)
             return replace(value, **{key: self.label_figure(getattr(value, key)) for key in names})
         return value
+
+
+def _clean(label: str) -> str:
+    """Put a label on one line with plain spaces, and escape its control characters."""
+    return _WITHOUT_MARKS.sub(lambda found: printable(found[0]), " ".join(label.split()))
 
 
 def _needs_label(hospital: str, site: str) -> bool:

@@ -1,18 +1,29 @@
 """Shows the names of the sites in the report of a run or an audit."""
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import replace
+from typing import Final
 
 from tclearn.formatting.parts import Span, Table
 
+from ..answers import Answer
 from ..charts.chart import Chart
 from ..sequence.diagram import Diagrams
 from .parts import Absent, Page, PageSection, Part
 from .site_labels import SiteLabels
 
+_ORIGIN: Final = Answer(
+    "sites", ["their names are from run.json; the ledger has only ids"], is_stated=True
+)
 
-def name_sites(page: Page, sites: Mapping[str, str] | None) -> Page:
-    """Label the hospitals of a page with the names of their sites, and add a table of both."""
+
+def name_sites(page: Page, stated: Mapping[str, str] | None, hospitals: Container[str]) -> Page:
+    """Label the hospitals of a page with the names of their sites, and add a table of both.
+
+    Anybody can edit the `stated` sites. So they label only the ledger's `hospitals`, and the page
+    says that they are not audited.
+    """
+    sites = {hospital: site for hospital, site in (stated or {}).items() if hospital in hospitals}
     if not sites:
         return page
     labels = SiteLabels(sites)
@@ -32,6 +43,7 @@ def name_sites(page: Page, sites: Mapping[str, str] | None) -> Page:
     )
     return replace(
         page,
+        answers=(*page.answers, _ORIGIN),
         sections=(*sections, key),
         fork_chart=labels.label_figure(page.fork_chart),
         sites=sites,
