@@ -18,8 +18,11 @@ This page describes every command, with its options. `tclearn COMMAND --help` \
 prints the same information, and `make docs` generates the page from it.
 
 G is the shared validation set, L is a hospital's local validation set, and T is the test set."""
+SHARED_INTRODUCTION = """\
+Each command lists the shared options that it takes. The arguments have these meanings, unless a \
+command gives its own."""
 SHARED_USES_MIN = 4
-"""An option that means the same in this many commands is described only once."""
+"""An argument or option that means the same in this many commands is described only once."""
 
 
 def page() -> str:
@@ -32,7 +35,7 @@ def page() -> str:
     }
     shared = _find_shared_options([each for contexts in grouped.values() for each in contexts])
     blocks = [INTRODUCTION, *_describe(root, []), "## Shared options"]
-    blocks += ["Each command below lists those that it takes.", _format_parameters(shared)]
+    blocks += [SHARED_INTRODUCTION, _format_parameters(shared)]
     for title, contexts in grouped.items():
         blocks.append(f"## {title}")
         for context in contexts:
@@ -57,15 +60,17 @@ def _list_parameters(context: Any) -> Iterator[tuple[str, str]]:
             name, meaning = record
             if parameter.param_type_name == "argument":
                 name = (parameter.metavar or parameter.name.upper()).strip("[].")
+                # The usage shows which arguments are optional.
+                meaning = meaning.removesuffix("[required]")
             yield name, meaning
 
 
 def _find_shared_options(contexts: list[Any]) -> list[tuple[str, str]]:
-    """Return the optional flags that many commands have, each with its most common meaning."""
+    """Return the arguments and optional flags of many commands, with their usual meanings."""
     uses = Counter(each for context in contexts for each in _list_parameters(context))
     meanings: dict[str, str] = {}
     for (name, meaning), count in uses.most_common():
-        if name.startswith("-") and count >= SHARED_USES_MIN and "required" not in meaning:
+        if count >= SHARED_USES_MIN and "required" not in meaning:
             meanings.setdefault(name, meaning)
     return sorted(meanings.items())
 
@@ -73,14 +78,15 @@ def _find_shared_options(contexts: list[Any]) -> list[tuple[str, str]]:
 def _describe(context: Any, shared: list[tuple[str, str]]) -> Iterator[str]:
     """Yield a command's usage, description, parameters and examples."""
     command = context.command
-    yield f"`{' '.join([context.command_path, *command.collect_usage_pieces(context)])}`"
+    # Without arguments, the usage would only repeat the heading.
+    if arguments := [each for each in command.collect_usage_pieces(context) if each != "[OPTIONS]"]:
+        yield f"`{' '.join([context.command_path, *arguments])}`"
     yield from _format_paragraphs(command.help)
     parameters = list(_list_parameters(context))
     if own := [each for each in parameters if each not in shared]:
         yield _format_parameters(own)
-    if names := [
-        f"`{name.split()[0]}`" for name, meaning in parameters if (name, meaning) in shared
-    ]:
+    flags = [name for name, meaning in parameters if name[0] == "-" and (name, meaning) in shared]
+    if names := [f"`{flag.split()[0]}`" for flag in flags]:
         yield f"[Shared options](#shared-options): {', '.join(names)}."
     # An example without options repeats the usage, and a group's repeat those of its commands.
     if " --" in (command.epilog or "") and not (context.parent and hasattr(command, "commands")):

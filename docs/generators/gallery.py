@@ -123,39 +123,12 @@ QUESTIONS = (
                 "failure-curves.svg",
                 "The numbers of attackers that fork the ledger, halt it, or win a vote",
             ),
-            Highlight(
-                "Test the two-thirds rule",
-                "This study measures how many attackers each protocol tolerates in coalitions "
-                "of 4 to 64 hospitals, and compares the answer with theory.",
-                "tclearn study two-thirds",
-                "two-thirds.svg",
-                "The tolerated share of attackers approaches one third",
-            ),
-            Highlight(
-                "Let a random committee decide",
-                "A committee that is drawn at random can contain too many attackers, even if "
-                "they are a small minority of the coalition. This study measures how often "
-                "that causes a fork.",
-                "tclearn study committee",
-                "committee.svg",
-                "The share of runs that fork, for committees of three sizes",
-            ),
         ),
         study_groups=("Fault thresholds",),
     ),
     Question(
         "Which defences stop a poisoned model?",
         (
-            Highlight(
-                "Count real votes",
-                "Honest hospitals with different patients do not always agree about a model. "
-                "This study trains real models, and counts how many honest ones are lost and "
-                "how many poisoned ones are adopted, at similar sites and at skewed "
-                "(non-IID) ones.",
-                "tclearn study real-votes",
-                "real-votes.svg",
-                "Honest models lost and poisoned models adopted, by the share of attackers",
-            ),
             Highlight(
                 "Test a defence against informed attackers",
                 "A valid ledger does not guarantee a good model. This study compares plain "

@@ -34,14 +34,19 @@ SENTENCES = {
 """What replaces a column whose cells are all the same."""
 SET_NAMES = re.compile(r"the (validation|test) set (?=[GT]\b)")
 """What the introduction says once."""
+TOPIC_SIZE_MIN = 3
+"""Topics with fewer measures share one table."""
 UNITS = {"ppm": "millionths", "us": "microseconds", "bytes": "bytes"}
 
 
 def page() -> str:
     """Return the page in Markdown."""
     lines = [INTRODUCTION]
+    topics: dict[str, list[dict[str, str]]] = {}
     for topic, measures in TOPICS.items():
-        rows = [_describe(name, measure) for name, measure in measures.items()]
+        rows = topics.setdefault(topic if len(measures) >= TOPIC_SIZE_MIN else "Others", [])
+        rows += (_describe(name, measure) for name, measure in measures.items())
+    for topic, rows in topics.items():
         lines += [f"## {topic}", "", *_write_table(rows), ""]
     return "\n".join(lines)
 
@@ -52,8 +57,8 @@ def _write_table(rows: list[dict[str, str]]) -> Iterator[str]:
     constant = [column for column in SENTENCES if all(row[column] == first[column] for row in rows)]
     if constant:
         for column in constant:
-            if first[column] != "neither":
-                yield SENTENCES[column].format(first[column].replace(", ", " or "))
+            alternatives = first[column].replace(", ", " or ")
+            yield SENTENCES[column].format(alternatives)
         yield ""
     columns = [column for column in first if column not in constant]
     yield f"| {' | '.join(columns)} |"
