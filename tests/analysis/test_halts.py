@@ -168,3 +168,22 @@ def test_an_advised_timeout_is_a_whole_number_of_seconds(tmp_path):
     run = store_run(tmp_path, protocol={"proposal_timeout": "1234567 us"})
     advised = suggest_timeouts("proposal_timeout", run.facts.accounts, ())
     assert advised == ("protocol.proposal_timeout=13 s",)
+
+
+def test_a_run_that_loses_messages_until_its_time_limit_is_sent_to_retransmission(tmp_path):
+    network = {"loss": "90 %", "retransmit": "never"}
+    run = store_run(tmp_path, network=network, protocol="pbft", time_limit="20 s")
+    assert run.status == "time-limit"
+    assert "network.retransmit" in advise(run)[0].why
+
+
+def test_retransmission_is_not_advised_on_a_network_without_loss(tmp_path):
+    run = store_run(tmp_path, network={"retransmit": "never"}, faults=[crash([*"cd"], at="0 s")])
+    assert "'recover'" in say(run)
+    assert "retransmit" not in say(run)
+
+
+def test_a_halt_behind_a_dead_link_has_a_remedy_for_the_link(tmp_path):
+    run = store_run(tmp_path, network={"graph": "path", "links": [["b", "c", DEAD]]})
+    assert "dead link" in say(run)
+    assert "retransmit" not in say(run)
