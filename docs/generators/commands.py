@@ -15,13 +15,13 @@ INTRODUCTION = """\
 # Commands
 
 This page describes every command, with its options. `tclearn COMMAND --help` \
-prints the same information, and `make docs` generates the page from it.
+prints the same information with more examples, and `make docs` generates the page from it.
 
 G is the shared validation set, L is a hospital's local validation set, and T is the test set."""
 SHARED_INTRODUCTION = """\
 Each command lists the shared options that it takes. The arguments have these meanings, unless a \
 command gives its own."""
-SHARED_USES_MIN = 4
+SHARED_USES_MIN = 3
 """An argument or option that means the same in this many commands is described only once."""
 
 
@@ -88,8 +88,8 @@ def _describe(context: Any, shared: list[tuple[str, str]]) -> Iterator[str]:
     flags = [name for name, meaning in parameters if name[0] == "-" and (name, meaning) in shared]
     if names := [f"`{flag.split()[0]}`" for flag in flags]:
         yield f"[Shared options](#shared-options): {', '.join(names)}."
-    # An example without options repeats the usage, and a group's repeat those of its commands.
-    if " --" in (command.epilog or "") and not (context.parent and hasattr(command, "commands")):
+    # A group has examples for its commands, and an example without options repeats the usage.
+    if len(context.command_path.split()) <= 2 and " --" in (command.epilog or ""):
         yield from _format_paragraphs(command.epilog)
 
 
