@@ -86,7 +86,7 @@ def _describe(context: Any, shared: list[tuple[str, str]]) -> Iterator[str]:
     if own := [each for each in parameters if each not in shared]:
         yield _format_parameters(own)
     flags = [name for name, meaning in parameters if name[0] == "-" and (name, meaning) in shared]
-    if names := [f"`{flag.split()[0]}`" for flag in flags]:
+    if names := [f"`{name}`" for flag in flags for name in re.findall(r"--[\w-]+", flag)]:
         yield f"[Shared options](#shared-options): {', '.join(names)}."
     # A group has examples for its commands, and an example without options repeats the usage.
     if len(context.command_path.split()) <= 2 and " --" in (command.epilog or ""):
