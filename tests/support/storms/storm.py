@@ -232,7 +232,7 @@ class Storm(ABC):
             return is_late and isinstance(statement_of(message), Proposal)
         if not self._left_us:
             if sender in self.liars:
-                self.clock.call(0, self.hosts[sender].halt)
+                self.clock.call(0, self.hosts[sender].crash)
             return sender in self.liars
         if (message.slot or self.first_slot) < self.first_slot:
             return False
