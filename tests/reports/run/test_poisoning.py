@@ -36,7 +36,7 @@ CASES = {
         "training.scheme=fedavg",
         "notices=[{kind: leave, hospital: 2, from_round: 3}]",
     ],
-    "hospital-2 poisoned round 2, and hospital-3 poisoned round 3; both updates were rejected": [
+    "hospital-2 poisoned round 2, and hospital-3 round 3; both updates were rejected": [
         f"faults=[{POISON}, {{kind: poison, hospital: 3, attack: sign-flip, factor: 20}}]"
     ],
 }
@@ -60,10 +60,7 @@ def test_only_refused_updates_count_in_the_slots_of_reviews(tmp_path):
     )
     reviews = "review={reviewers: 2, every: 2}"
     run = load_run(recorded(tmp_path, *settings, reviews, f"faults=[{{{forger}}}]"))
-    sentence = (
-        "hospital-1 poisoned round 2; 5 updates had a forged norm proof; "
-        "all 5 updates were left out"
-    )
+    sentence = "hospital-1 poisoned round 2; 5 proofs were forged; all 5 updates were left out"
     assert list(describe_poisoning(read_ending(run))) == [sentence]
     proofs = run.facts.proofs
     assert (proofs.honest, proofs.updates) == (5 + 3 * 4, 5 + 3 * 4 + 5)
