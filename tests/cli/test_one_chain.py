@@ -337,8 +337,12 @@ def test_an_audit_opens_with_the_copy_that_differs_and_the_others(world, folder,
     assert cheaters.startswith("No hospital is convicted")
     assert not any("found expected" in line for line in lines)
     page = (folder / "page.html").read_text("utf-8").replace("\N{NO-BREAK SPACE}", " ")
-    assert " ".join([lines[0], *details, others]) + "</p>" in page
-    assert f"</strong>{cheaters}</p>" in page
+    for label, answer in {
+        "replicas": [lines[0], *details, others],
+        "hospitals": [cheaters],
+    }.items():
+        shown = page.partition(f"<dt>{label}</dt>")[2].partition("</dd>")[0]
+        assert re.findall("<span>(.*?)</span>", shown) == answer
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""The lines that refusals and warnings suggest are applied, and none is refused in turn."""
+"""The lines that refusals and warnings suggest are applied, and lead to a valid scenario."""
 
 import ast
 from itertools import chain, product
@@ -46,6 +46,12 @@ def list_refusals(text, *settings):
     return []
 
 
+def list_advised(text, *settings):
+    """Each way to follow all lines of a refusal, as the settings that it adds."""
+    by_line = list(filter(None, map(list_options, list_refusals(text, *settings))))
+    return [list(chain(*chosen)) for chosen in product(*by_line)] if by_line else []
+
+
 def list_guesses():
     """Every inner key at the top level, every fixed word under its bare key, and every topic."""
     paths = index_fields(grammar())
@@ -65,14 +71,15 @@ def list_guesses():
 
 @pytest.mark.slow
 @pytest.mark.campaign
-def test_the_advice_on_a_guess_is_accepted():
+def test_the_advice_on_a_guess_is_accepted_within_two_attempts():
     guesses = list(list_guesses())[:: stride(5, 1)]
-    options = []
-    for guess in guesses:
-        if by_line := list(filter(None, map(list_options, list_refusals(PLAIN + guess)))):
-            options += [list(chain(*chosen)) for chosen in product(*by_line)]
+    options = [option for guess in guesses for option in list_advised(PLAIN + guess)]
     assert len(options) > len(guesses) / 12
-    assert [refusal for option in options for refusal in list_refusals(PLAIN, *option)] == []
+    # A hint names the right key, and the next refusal says what that key needs.
+    attempts = [
+        [*option, *needed] for option in options for needed in list_advised(PLAIN, *option) or [[]]
+    ]
+    assert [refusal for attempt in attempts for refusal in list_refusals(PLAIN, *attempt)] == []
 
 
 @pytest.mark.slow

@@ -1,5 +1,6 @@
 """Making a violation small, and repeating it from its one line of text."""
 
+import shlex
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -49,7 +50,7 @@ def test_a_fork_is_reduced_to_one_twin_one_cut_and_three_hospitals() -> None:
     assert sum(" externalize " in line for line in small.trace) >= 2
     assert small.outcome.culprits == {"h09"}
     repeated = subprocess.run(
-        [sys.executable, "-m", "scenarios.agreement", to_text(small.trial), "--trace"],
+        [sys.executable, *shlex.split(small.command)[1:], "--trace"],
         capture_output=True,
         text=True,
         check=False,
