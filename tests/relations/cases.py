@@ -122,6 +122,7 @@ class Case:
             hospitals: by-site
             model: {{kind: logistic}}
             signature: Ed25519
+            secrets: seed  # so that stored runs draw the same noise as the others
             training: {{epochs: 2, baselines: none}}
             data:
               source: table-{self.seed}.csv

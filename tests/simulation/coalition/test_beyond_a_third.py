@@ -13,6 +13,7 @@ from tclearn.simulation.runs.writing.running import run
 from tclearn.studies.execution.replication import full_outcome
 from tests.support.beyond import DRAWN, FEDAVG, draw_case, find_flaws, load_keys, make_keys
 from tests.support.campaign import draw_seeds
+from tests.support.networks import IDEAL
 from tests.support.storms.trust import of
 
 pytestmark = pytest.mark.slow
@@ -109,7 +110,8 @@ def test_equivocators_end_scp_within_minutes_for_one_of_two_reasons(attack):
 
 def test_a_late_view_of_pbft_may_still_decide(attack):
     faults = [{"kind": "equivocate", "hospital": [1, 3]}]
-    result = attack("equivocate", 2, 5, protocol="pbft", faults=faults, seed=23, rounds=3)
+    keys = {"protocol": "pbft", "network": IDEAL, "seed": 23, "rounds": 3}
+    result = attack("equivocate", 2, 5, faults=faults, **keys)
     assert result.facts.verdicts["termination"].verdict == "held"
     assert result.facts.simulated_us > 120_000_000
 
@@ -189,10 +191,11 @@ def test_lies_that_have_ended_do_not_hide_a_partition(attack):
 
 def test_a_liar_and_a_crash_are_too_many_until_the_crash_ends(attack):
     lies, crash = {"kind": "equivocate", "hospital": 4}, {"kind": "crash", "hospital": 1}
-    result = attack("crash", 2, 4, faults=[lies, crash], protocol="pbft")
+    keys = {"protocol": "pbft", "network": IDEAL}  # whether the lies succeed depends on timing
+    result = attack("crash", 2, 4, faults=[lies, crash], **keys)
     assert "2 of 4 hospitals" in advise(result)[0].why
     assert any("'recover'" in advice.why for advice in advise(result))
-    cured = attack("crash", 2, 4, faults=[lies, crash | {"recover": "10 s"}], protocol="pbft")
+    cured = attack("crash", 2, 4, faults=[lies, crash | {"recover": "10 s"}], **keys)
     assert cured.facts.verdicts["termination"].verdict == "held"
 
 

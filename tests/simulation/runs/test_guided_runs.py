@@ -230,7 +230,8 @@ def test_a_run_warns(setting, warning):
 
 def test_whoever_expects_containment_learns_why_it_fails():
     text = run(f"faults=[{FLIP}]", "expect.containment=held", "rounds=1", status=1)
-    assert "containment cannot hold" in text
+    assert "defences only limit its weight" in text
+    assert "--set expect.containment=violated" in text
 
 
 def test_the_advice_of_threshold_tries_a_guide_with_a_root_set():
