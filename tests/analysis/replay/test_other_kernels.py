@@ -278,7 +278,7 @@ def test_under_the_same_kernels_a_false_baseline_is_a_finding(tmp_path):
     assert places == {"test_score.coalition", "dimensions"}  # the intact table is not blamed
 
 
-def test_a_key_that_another_version_did_not_write_is_passed_over(tmp_path, monkeypatch):
+def test_a_key_that_another_version_did_not_write_is_named_without_blame(tmp_path, monkeypatch):
     def remove_keys(stated):
         del stated["dimensions"], stated["performance"]["cut_off"]
 
@@ -292,6 +292,6 @@ def test_a_key_that_another_version_did_not_write_is_passed_over(tmp_path, monke
     here = replace(provenance(), sources=bytes(32))
     monkeypatch.setattr(inputs, "provenance", lambda: here)
     done = tclearn("replay", older, "--json")
-    assert done.returncode == 0
-    assert any("performance.cut_off" in limit for limit in one_object(done.stdout)["limits"])
+    assert done.returncode == 3
+    assert "performance.cut_off" in done.stdout
     assert tclearn("replay", false).returncode == 3
