@@ -14,8 +14,10 @@ _FIND_DEFECTS = """() => {
         const isTurned = drawing && Math.abs(text.getScreenCTM().a) < 0.01;
         const slack = 0.15 * Math.min(isTurned ? box.width : box.height, 14);
         const [dx, dy] = isTurned ? [slack, 0] : [0, slack];
+        const pane = text.closest(".lanes-scroll");
         const label = {
-            name,
+            name, pane,
+            isScrolledAway: pane && box.top > pane.getBoundingClientRect().bottom,
             left: box.left + dx, right: box.right - dx,
             top: box.top + dy, bottom: box.bottom - dy,
         };
@@ -30,6 +32,8 @@ _FIND_DEFECTS = """() => {
     }
     labels.forEach((one, index) => {
         for (const other of labels.slice(index + 1)) {
+            // The hidden end of a long diagram lies behind whatever follows it on the page.
+            if (one.pane !== other.pane && (one.isScrolledAway || other.isScrolledAway)) continue;
             const gap = Math.max(one.left - other.right, other.left - one.right);
             const sharesLine = one.top < other.bottom && other.top < one.bottom;
             if (sharesLine && gap < 1) defects.push(`'${one.name}' touches '${other.name}'`);
