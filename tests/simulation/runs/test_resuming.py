@@ -194,7 +194,8 @@ class Model(torch.nn.Linear):
 
 def test_other_pretrained_weights_are_other_work(tmp_path):
     (tmp_path / "net.py").write_text(PRETRAINED)
-    torch.save(torch.nn.Linear(30, 2).state_dict(), tmp_path / "weights.pt")
+    weights = {"weight": torch.zeros(2, 30), "bias": torch.zeros(2)}
+    torch.save(weights, tmp_path / "weights.pt")
     model = f"model={{kind: module, file: {json.dumps(str(tmp_path / 'net.py'))}}}"
     scenario = load(
         "fedavg", ("rounds=1", "hospitals=4", model, "training.server={}", "selection={}", *CHEAPER)
@@ -202,7 +203,7 @@ def test_other_pretrained_weights_are_other_work(tmp_path):
     with code_allowed(True):
         out = stopped_after(tmp_path / "run", scenario, events=1).path
         assert find_earlier_run(out, scenario).status == "interrupted"
-        torch.save(torch.nn.Linear(30, 2).state_dict(), tmp_path / "weights.pt")
+        torch.save(weights | {"bias": torch.ones(2)}, tmp_path / "weights.pt")
         with pytest.raises(StoreError, match="another scenario, seed or input file"):
             find_earlier_run(out, scenario)
 
