@@ -105,6 +105,7 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
     used = {*Listing(listed, (), descriptions).files}
     if listed[0].mask is not None and semantics.uses_all_images:
         refuse_unclaimed_masks(images, used, {image.mask for image in listed if image.mask})
+        _refuse_sites_without_masks(root, images, listed)
     why = "without a mask or an image of the same name" if listed[0].mask else "outside the classes"
     skipped = {
         reason: [file.path for file in files if file.path not in used]
@@ -116,6 +117,28 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
         if paths
     )
     return Listing(listed, remarks, descriptions)
+
+
+def _refuse_sites_without_masks(
+    root: Path, files: Sequence[FoundFile], listed: Sequence[ImageFile]
+) -> None:
+    """Refuse images that lie as those of a site do, but under a name that has no masks."""
+    site_of = {image.path: image.site for image in listed}
+    sites = set(site_of.values())
+    surroundings = {
+        (file.folders[:level], file.folders[level + 1 :])
+        for file in files
+        for level, name in enumerate(file.folders)
+        if name == site_of.get(file.path)
+    }
+    for folders in dict.fromkeys(file.folders for file in files if not is_named_as_mask(file)):
+        for level, name in enumerate(folders):
+            is_placed_as_site = (folders[:level], folders[level + 1 :]) in surroundings
+            if is_placed_as_site and name not in sites and fold_text(name) not in _SETS:
+                raise DataError(
+                    f"{root}: the site {name!r} has images, but none of them has a mask; add its "
+                    "masks, or move its folder out of the source folder"
+                )
 
 
 def find_images(root: Path, semantics: Semantics) -> tuple[list[FoundFile], list[FoundFile]]:

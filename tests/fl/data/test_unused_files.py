@@ -130,6 +130,25 @@ def test_a_mask_that_no_image_claims_is_refused(tmp_path, images, masks, unclaim
         read(tmp_path)
 
 
+@pytest.mark.parametrize(
+    ("images", "masks"),
+    [
+        ("SITE/images/{}.png", "SITE/masks/{}.png"),
+        ("images/SITE/{}.png", "masks/SITE/{}.png"),
+        ("SITE/train/{}.png", "SITE/train/{}_mask.png"),
+    ],
+)
+def test_a_site_without_masks_is_refused(tmp_path, images, masks):
+    for site in "ab":
+        save_pairs(tmp_path, *(n.replace("SITE", site) for n in (images, masks)), IMAGES, MASKS)
+    for site in ("a", "test"):  # a case that awaits its mask, and the test set of a challenge
+        save_picture(tmp_path / images.replace("SITE", site).format(99), IMAGES[0])
+    assert len(read(tmp_path)) == 40
+    save_picture(tmp_path / images.replace("SITE", "c").format(99), IMAGES[0])
+    with refused("the site 'c' has images"):
+        read(tmp_path)
+
+
 def save_scaled_masks(root, masks):
     volumes, _ = scans(size=(8, 8, 8))
     save_pairs(root, "images/{}.nii", "masks/{}.nii", volumes, masks)
