@@ -21,6 +21,8 @@ ROBUST = "scenario: s\nhospitals: 10\nmodel: logistic\ntraining: fedavg\ncombina
         (["combination.rules=[bulyan]", "hospitals=12"], 2),
         (["combination.rules=[bucketing, median]"], 2),
         (["combination={rules: [multi-krum], arguments: {keep: 7}}"], 2),
+        (["combination={rules: [multi-krum], arguments: {keep: 9.0}}"], 1),
+        (["combination={rules: [bucketing, multi-krum], arguments: {keep: 6}}", "hospitals=14"], 1),
         (["training.fraction=50 %"], 2),
         (["notices=[{kind: leave, hospital: 10, from_round: 1}]"], 2),
     ],
