@@ -103,5 +103,7 @@ def test_rounds_that_draw_absent_hospitals_are_saved_by_drawing_all(tmp_path):
     settings = ["hospitals=7", "rounds=2", "training.fraction=60 %", "admission={}"]
     sampled = run(without_last(2, *settings), tmp_path / "run")
     assert sampled.facts.accepted < 2
+    (advice,) = [each for each in advise(sampled) if Cause.TOO_FEW_FOR_RULE.words in each.why]
+    assert "training.fraction" in advice.why
     remedy = ["training.fraction=100 %"]
     assert full_outcome(without_last(2, *settings, *remedy)).accepted_count == 2
