@@ -85,3 +85,17 @@ def test_a_split_has_as_many_twins_as_its_label_and_forks_as_theory_says(tmp_pat
     forks = [row["agreement"] == "violated" for row in rows]
     assert forks == [False, False, False, True, True, True, False]
     assert [predict_cell(cell) for cell in cells] == forks
+
+
+@pytest.mark.parametrize(
+    ("scenario", "expected"),
+    [("{}", 0), ("{data: breast-cancer}", 0), ("{data: {local_fraction: 10 %}}", 100_000)],
+)
+def test_cells_with_and_without_privacy_train_on_the_same_patients(scenario, expected):
+    study = planned(
+        f"study: s\nscenario: {scenario}\nsweep: {{privacy: [none, {{epsilon: 8}}]}}\n"
+        "question: {kind: mean, of: test_score}"
+    )
+    for each in (study, planned(resolved_yaml(study.file))):
+        fractions = [family.task.scenario.data.local_fraction_ppm for family in each.families]
+        assert fractions == [expected, expected]
