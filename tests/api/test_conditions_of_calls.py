@@ -267,10 +267,10 @@ def test_quorums_takes_one_name_and_a_number_of_seconds():
     assert repr(analysis) == repr(tclearn.quorums("quickstart", without=["hospital-1"]))
 
 
-def test_groups_takes_its_argument_by_both_released_names():
+def test_groups_takes_its_argument_by_name():
     Path("x.yaml").write_text("scenario: x\nhospitals: 2\ntags: {land: {fr: [1, 2]}}", "utf-8")
     graph = load_trust_graph("x.yaml")
-    assert graph.groups(attribute="land") == graph.groups(word="land") == graph.groups("land")
+    assert graph.groups(attribute="land") == {"hospital-1": "fr", "hospital-2": "fr"}
 
 
 @pytest.mark.parametrize("positive", [True, False])
