@@ -6,9 +6,10 @@ from typing import Any
 import pytest
 
 from tclearn import load_run
+from tclearn.analysis.ending.run_ending import read_ending
 from tclearn.cli.output import show
 from tclearn.reports.console.run import run_output
-from tclearn.reports.run.report import _run_facts
+from tclearn.reports.run.answers import list_answers
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import Ending, Status
 from tclearn.simulation.runs.reading.results import RunResult
@@ -67,7 +68,8 @@ def test_a_run_that_meets_its_time_limit_says_so_everywhere(
     assert sentence in " ".join(" ".join(printed).split())
     assert any(line.startswith("simulated   30.00 s") for line in printed)
     directory.write_summary(facts.as_json())
-    assert ("stopped", sentence) in list(_run_facts(load_run(found.folder), ()))
+    stored = load_run(found.folder)
+    assert sentence in str(list_answers(stored, read_ending(stored)))  # a page opens with them
 
 
 def test_the_last_progress_is_named(tmp_path: Path) -> None:

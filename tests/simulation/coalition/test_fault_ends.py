@@ -56,7 +56,10 @@ def test_hospitals_that_need_each_other_catch_up(tmp_path, fault, number):
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("quorum_sets", [FOLLOWER, PARTNERS], ids=["follower", "partners"])
 def test_a_trial_does_not_halt_after_a_fault_has_ended(quorum_sets, fault, number):
-    assert judge_trial(make_keys(quorum_sets, fault, number)) == "held"
+    keys = make_keys(quorum_sets, fault, number)
+    if fault == "delay":  # under TCP, a delayed message also holds up those of later rounds
+        keys["network"] = {"tcp": False}
+    assert judge_trial(keys) == "held"
 
 
 def test_a_silence_that_leaves_no_quorum_never_ends():
