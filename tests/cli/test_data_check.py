@@ -206,7 +206,8 @@ def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
 
     # As a3abdcc has them.
     described = "description=Five hospitals learn in turn; one poisons from round 4 and is refused."
-    settings = ["proof=none", "validation.checks=[global, local]", described]
+    network = "network={bandwidth: 100 Mbit/s, tcp: false, uplink: unlimited}"
+    settings = ["proof=none", "validation.checks=[global, local]", described, network]
     assert scenario_digest(load("quickstart", settings)).hex()[:16] == "b5994344f7a2b857"
 
 

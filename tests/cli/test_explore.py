@@ -162,7 +162,7 @@ def test_help_has_examples_and_torch_is_not_loaded(tmp_path: Path) -> None:
     done = tclearn("explore", "--help", cwd=tmp_path)
     assert "Examples:" in done.stdout
     code = (
-        "import sys, scenarios.views.explore as explore;"
+        "import sys, tclearn.reports.console.explore;"
         "print([name for name in ('torch', 'sklearn', 'pandas') if name in sys.modules])"
     )
     imported = subprocess.run(

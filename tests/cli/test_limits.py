@@ -77,7 +77,7 @@ def test_a_run_that_cannot_fit_the_disk_is_refused_before_it_writes(place, monke
     done = tclearn("run", "small.yaml", "--set", "rounds=100000", "--out", "a/b", cwd=place)
     assert done.returncode == 2
     assert (
-        "a run of 100000 rounds needs about 4.3 GB, and the disk of a/b has 100.0 MB" in done.stderr
+        "a run of 100000 rounds needs about 4.6 GB, and the disk of a/b has 100.0 MB" in done.stderr
     )
     assert not (place / "a").exists()
 
