@@ -22,6 +22,7 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.attacks import joint_attack
 from tclearn.studies.execution.replication import simulate_in_memory
+from tests.support.networks import IDEAL_SETTINGS
 
 pytestmark = pytest.mark.slow
 
@@ -207,6 +208,7 @@ def test_colluders_use_a_hospital_that_is_back_in_time(tmp_path, outage):
 @pytest.mark.parametrize("fraction", ["20 %", "100 %"])
 def test_colluders_ignore_a_hospital_that_lacks_consent(tmp_path, monkeypatch, fraction):
     settings = [f"notices=[{{kind: withdraw, hospital: 1, fraction: {fraction}, from_round: 2}}]"]
+    settings += IDEAL_SETTINGS  # so that the hospital records its withdrawal before the colluders
     read_counts = []
 
     def count_and_collude(attack, scene):
