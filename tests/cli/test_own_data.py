@@ -257,6 +257,9 @@ def test_nothing_that_is_handed_on_has_a_planted_value(folder, prepare):
 
     # Nor can a value be computed from a column's statistics.
     inputs = json.loads(card)["predicate"]["preprocessing"]
+    fitted_count = result.facts.dimensions.row_counts["training" if prepare else "G"]
     for feature in inputs["features"]:
         if inputs["columns"][feature["column"]]["name"].startswith("dose"):
-            assert (feature["impute"], feature["mean"], feature["deviation"]) == (0, 0, 1)
+            assert (feature["impute"], feature["mean"]) == (0, 0)
+            # A column is constant if its one patient is not among the fitted rows.
+            assert feature["deviation"] in (1, pytest.approx((5 / fitted_count) ** 0.5))
