@@ -119,9 +119,11 @@ def flushed_during(monkeypatch, act):
 def test_closing_flushes_the_records_and_then_the_checkpoints(tmp_path, monkeypatch):
     store = DiskLedger(tmp_path)
     store.open()
+    flushed = flushed_during(monkeypatch, lambda: store.append(b"genesis"))
+    assert flushed == [(tmp_path / "00000000.seg").stat().st_ino]
 
     def write():
-        store.append(b"first")
+        store.append(b"second")
         store.keep_head(1, b"one")
         store.mark_head(b"two")
 
