@@ -62,8 +62,9 @@ def test_the_starter_keeps_the_users_positive_class(tmp_path, positive, names):
 def test_a_positive_class_that_does_not_fit_is_refused(tmp_path, label, error, words):
     file = write_starter(tmp_path, draw_patients(300, log_odds=-1).assign(grade=[0, 1, 2] * 100))
     other = "outcome" if "grade" in label else "grade"
+    settings = ["data.label={}", f"data.label={label}", f"data.columns.drop=[{other}]"]
     with pytest.raises(error, match=words):
-        read_data(load(file, [f"data.label={label}", f"data.columns.drop=[{other}]"]).data)
+        read_data(load(file, settings).data)
 
 
 def test_folders_of_images_get_a_positive_class(tmp_path):
