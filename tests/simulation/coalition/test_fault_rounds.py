@@ -17,6 +17,7 @@ signature: Ed25519
 model: {kind: logistic}
 training: {scheme: fedavg, epochs: 1, baselines: none}
 protocol: {name: pbft, quarantine_after: 0}
+network: {tcp: false}  # under TCP, a delay also holds up the messages of later rounds
 notices:
   - {kind: opinion, hospital: hospital-1, from_round: 1}
   - {kind: opinion, hospital: hospital-2, from_round: 1}
