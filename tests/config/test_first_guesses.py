@@ -90,8 +90,9 @@ def refuse(text: str) -> list[str]:
 
 
 def load_line(line: str):
-    """Load a line with the settings that defences and masks need."""
+    """Load a line with the settings that defences, masks and a skewed partition need."""
     needed = ["training.scheme=fedavg", *(["proof.norm_bound=1"] if "protection" in line else [])]
+    needed += ["data.alpha=0.5"] if line == "data.partition: dirichlet" else []
     return parse(SEVEN + line, "second.yaml", overrides=needed)
 
 

@@ -322,7 +322,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"data": {"alpha": 0.5}}, "data.alpha: requires partition 'dirichlet', found 'iid'"),
     (
         {"data": {"partition": "dirichlet"}},
-        "data.alpha: missing; partition 'dirichlet' needs one, such as 0.5",
+        "data.alpha: missing; partition 'dirichlet' needs one, such as data.alpha: 0.5",
     ),
     # quorum sets
     (

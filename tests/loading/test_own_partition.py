@@ -196,5 +196,7 @@ def test_equal_dirichlet_has_equal_sizes_and_the_variance_of_its_distribution(al
 
 
 def test_a_partition_that_is_written_as_a_mapping_is_shown_its_form(scenario):
-    with pytest.raises(ScenarioError, match=r"data: \{partition: dirichlet, alpha: 0\.5\}"):
+    with pytest.raises(ScenarioError, match=r"data\.partition: dirichlet"):
         scenario("", partition={"kind": "dirichlet", "alpha": 0.5})
+    with pytest.raises(ScenarioError, match=r"data\.alpha: 0\.5"):
+        scenario("", partition="dirichlet")

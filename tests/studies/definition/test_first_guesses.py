@@ -43,7 +43,7 @@ def test_a_question_that_needs_training_gets_it(lines, fidelity):
         (RATE + "verdicts.bad: 0.3", "'poisoned'.*'good'"),
         (RATE + "privacy.noise_multiplier: 5", "follows from.*'privacy.epsilon'"),
         (RATE + "data.ignore: [id]", "data.columns.drop"),
-        (RATE + "data.partition: {kind: dirichlet}", "data.partition: iid"),
+        (RATE + "data.partition: {kind: dirichlet}", "data.partition: dirichlet"),
         (RATE + "faulty: {count: 1, fault: crash, placement: followers}", "'last'"),
         (RATE + "seeds: 5", "'replications'"),
         (RATE + "seeds: [1, 2, 3]", "'replications'"),
