@@ -33,7 +33,7 @@ MISFIT = "scenario: x\nhospitals: 900\n"
         ("calibrate --runs 2", MISFIT, "hospitals"),
         ("unlearning", "scenario: x\n", "withdraw"),
         ("run", "scenario: x\nrounds: 1\nsignature: Ed25519\n", "no fork and no halt"),
-        ("study --verbose --workers 1 --set replications=1", RATES, "2 replications"),
+        ("study --verbose --workers 1 --set replications=1", RATES, "in 2 runs"),
     ],
     ids=lambda value: value[:12],
 )
@@ -59,7 +59,7 @@ def test_a_study_from_python_is_the_study_of_the_command(tmp_path, monkeypatch):
     keys = read_python_source(RATES, "study").tree
     results = api.study(keys, settings={"replications": 3}, workers=1)
     assert results.path == Path("studies", keys["study"])
-    assert "6 replications in 2 cells" in repr(results)
+    assert "in 6 runs" in repr(results)
     assert [cell.replications for cell in results.facts.cells] == [3, 3]
     assert "<table" in results._repr_html_()
     again = api.study(RATES, results.path, settings={"replications": 3}, workers=1)
