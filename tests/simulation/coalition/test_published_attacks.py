@@ -22,7 +22,6 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.attacks import joint_attack
 from tclearn.studies.execution.replication import simulate_in_memory
-from tests.support.networks import IDEAL_SETTINGS
 
 pytestmark = pytest.mark.slow
 
@@ -208,16 +207,22 @@ def test_colluders_use_a_hospital_that_is_back_in_time(tmp_path, outage):
 @pytest.mark.parametrize("fraction", ["20 %", "100 %"])
 def test_colluders_ignore_a_hospital_that_lacks_consent(tmp_path, monkeypatch, fraction):
     settings = [f"notices=[{{kind: withdraw, hospital: 1, fraction: {fraction}, from_round: 2}}]"]
-    settings += IDEAL_SETTINGS  # so that the hospital records its withdrawal before the colluders
-    read_counts = []
+    slots, counts_by_content = [], {}  # all colluders of a slot must read the same updates
+    choose_updates = joint_attack.JointAttack.choose_updates
+
+    def note_slot(self):
+        slots.append(self.slot)
+        return choose_updates(self)
 
     def count_and_collude(attack, scene):
-        read_counts.append(len(scene.honest))
+        counts_by_content[slots[-1], scene.honest.numpy().tobytes()] = len(scene.honest)
         return collude(attack, scene)
 
+    monkeypatch.setattr(joint_attack.JointAttack, "choose_updates", note_slot)
     monkeypatch.setattr(joint_attack, "collude", count_and_collude)
     scenario = load(tmp_path, 3, {"attack": "inner-product", "factor": 4}, settings=settings)
     updates = simulate_in_memory(scenario, bootstrap(scenario)).updates
+    read_counts = [*counts_by_content.values()]
     sent_counts = Counter(row.slot for row in updates if not row.origin.poisoned)
     attacked_slots = sorted({row.slot for row in updates if row.origin.poisoned})
     assert read_counts == [sent_counts[slot] for slot in attacked_slots]
