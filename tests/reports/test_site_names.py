@@ -21,6 +21,8 @@ from tests.support.legibility import find_label_defects
 from tests.support.program import called
 from tests.support.recorded import recorded
 
+pytestmark = pytest.mark.slow
+
 LONG = "University Hospital <b>St. Mary</b> of the Northern District"
 LONG_ID = "university-hospital-b-st-mary-b-of-the-northern-district"
 SITES = {"site-1": "Больница 4", "site-2": "北京", LONG_ID: LONG, "ghent": "ghent"}
@@ -109,12 +111,10 @@ def check_names(words):
     assert not re.findall(rf".{{0,30}}(?:(?<!北京\()site-2|{LONG_ID}).{{0,30}}", words)
 
 
-@pytest.mark.slow
 def test_a_run_records_the_site_of_each_hospital(run):
     assert load_run(run).facts.sites == SITES
 
 
-@pytest.mark.slow
 def test_the_page_and_the_figures_of_a_run_name_the_sites(run, tmp_path):
     page = run_page(load_run(run))
     markup = render(page)
@@ -129,7 +129,6 @@ def test_the_page_and_the_figures_of_a_run_name_the_sites(run, tmp_path):
         check_names(read_words(file.read_text("utf-8")))
 
 
-@pytest.mark.slow
 def test_long_names_stay_readable_on_a_phone(run, tmp_path):
     (tmp_path / "run.html").write_text(render(run_page(load_run(run))), "utf-8")
     called("audit", run, "--report", tmp_path / "audit.html")
@@ -162,19 +161,16 @@ def audit_with_data(copy, run):
     return called("audit", copy, "--level", "L5", "--data", run.parent / "table.csv")[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("sites", "status"), [(SITES, 0), (None, 1), (SITES | {"site-2": "x"}, 1)])
 def test_a_replay_checks_the_sites(run, tmp_path, sites, status):
     assert audit_with_data(copy_with_sites(run, tmp_path, sites), run) == status
 
 
-@pytest.mark.slow
 def test_a_run_of_another_build_need_not_name_its_sites(run, tmp_path, monkeypatch):
     monkeypatch.setattr("tclearn.simulation.runs.reading.inputs.written_by", lambda *_: False)
     assert audit_with_data(copy_with_sites(run, tmp_path, None), run) == 0
 
 
-@pytest.mark.slow
 def test_edited_sites_neither_reword_a_page_nor_pass_as_audited(run, tmp_path):
     words = dict.fromkeys(("VALID", "INVALID", "correctly signed", "No"), "forged")
     copy = copy_with_sites(run, tmp_path, words | {"site-2": "Москва"})
