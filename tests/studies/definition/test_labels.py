@@ -99,3 +99,21 @@ def test_cells_with_and_without_privacy_train_on_the_same_patients(scenario, exp
     for each in (study, planned(resolved_yaml(study.file))):
         fractions = [family.task.scenario.data.local_fraction_ppm for family in each.families]
         assert fractions == [expected, expected]
+
+
+@pytest.mark.parametrize(
+    ("scenario", "points", "expected"),
+    [
+        ("{}", "plain: {}, dp: {privacy.epsilon: 8}", [0, 0]),
+        ("{}", "plain: {privacy: none}, dp: {privacy: {epsilon: 8}}", [0, 0]),
+        ("{privacy: {epsilon: 8}}", "plain: {privacy: none}, dp: {}", [0, 0]),
+        # Among other defences, each is compared with its own defaults.
+        ("{}", "strict: {validation.epsilon_local: 1 %}, dp: {privacy.epsilon: 8}", [250_000, 0]),
+    ],
+)
+def test_labels_that_differ_only_in_privacy_train_on_the_same_patients(scenario, points, expected):
+    study = planned(
+        f"study: s\nscenario: {scenario}\nsweep: {{defence: {{{points}}}}}\n"
+        "question: {kind: mean, of: test_score}"
+    )
+    assert [family.task.scenario.data.local_fraction_ppm for family in study.families] == expected

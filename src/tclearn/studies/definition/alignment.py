@@ -5,7 +5,7 @@ axis did so, reordering would seem to speed a run up, and an unlimited bandwidth
 `privacy` removes the local validation sets, so only its cells would train on those patients.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -14,8 +14,9 @@ from pydantic import ValidationError
 from tclearn.config.networks.network import IDEAL_NETWORK, NetworkSection
 from tclearn.config.schema.fields import AUTO
 from tclearn.config.schema.removal import NONE
+from tclearn.config.schema.short_forms import find_root
 
-from .axes import Axis, list_settings
+from .axes import Axis, Point, list_settings
 
 _FOLLOWERS: Final = {
     "reordering": "tcp",
@@ -37,8 +38,21 @@ def align_defaults(scenario: dict[str, Any], axes: Sequence[Axis]) -> None:
     for key, follower in _FOLLOWERS.items():
         if _turns_off(key, _list_values(axes, f"network.{key}")):
             pin("network", follower, IDEAL_NETWORK[follower])
-    if {value in (None, NONE) for value in _list_values(axes, "privacy")} == {True, False}:
+    if any(_switches_privacy(axis, scenario) for axis in axes):
         pin("data", "local_fraction", "0 %")
+
+
+def _switches_privacy(axis: Axis, scenario: Mapping[str, Any]) -> bool:
+    """Whether an axis of any name sets only `privacy`, and just some of its values have it."""
+
+    def has_privacy(point: Point) -> bool:
+        if not point.settings:
+            return scenario.get("privacy") not in (None, NONE)
+        last = point.settings[-1]
+        return last.path != "privacy" or last.value not in (None, NONE)
+
+    roots = {find_root(setting.path) for setting in list_settings([axis])}
+    return roots == {"privacy"} and set(map(has_privacy, axis.points)) == {True, False}
 
 
 def _list_values(axes: Sequence[Axis], key: str) -> list[Any]:
