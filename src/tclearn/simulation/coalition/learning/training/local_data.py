@@ -2,9 +2,6 @@
 
 from dataclasses import dataclass, field, replace
 
-import numpy as np
-from numpy.typing import NDArray
-
 from tclearn.config.faults import hospital_of
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -17,7 +14,7 @@ from tclearn.loading.data_digest import salt_digest
 
 from ..plan import TrainingPlan
 from ..records.own_records import OwnRecords
-from ..records.withdrawn_rows import count_remaining, list_remaining_rows
+from ..records.withdrawn_rows import WithdrawalOrder, count_remaining
 from .own_training import OwnTraining
 
 
@@ -50,8 +47,7 @@ class LocalData:
         self._own = own
         self._share = own.share
         """The training set and the L of this round."""
-        self._initial = own.share.train
-        """The training set before any withdrawal, from which `restrict` selects."""
+        self._order = WithdrawalOrder(plan.seed, self.node, own.share.train)
         self._training = training
         self._committed: tuple[OwnRecords, ChainState] | None = None
         """The arguments of the last `load_round`; None unless records are kept in blocks."""
@@ -108,23 +104,26 @@ class LocalData:
         self._share = share
         self.plan = replace(self.plan, global_set=global_set)
 
+    def follow_consent(self, state: ChainState) -> None:
+        """Stop training on the records whose withdrawal a chain has recorded."""
+        self._train_on(self._order.restrict_to_consent(self._share.train, state))
+
     def restrict(self, count: int) -> None:
-        """Train on only this many records: consent for the others was withdrawn."""
-        self._share = Share(self._remaining(count), self._share.local)
-        self._training.restrict(self._share.train)
+        """Train on only this many of the first records; an audit may return to a larger number."""
+        self._train_on(self._order.take_remaining(count))
 
     def preview_withdrawal(self, fraction_ppm: int) -> tuple[int, Digest]:
         """The number and digest of the records that a withdrawal of at least one would leave."""
         left = count_remaining(len(self._share.train), fraction_ppm)
-        return left, self._commit(self._remaining(left))
+        return left, self._commit(self._order.take_remaining(left))
 
     def patients(self) -> Patients:
         """The patients whose privacy budget an update spends."""
         if self._committed is not None:
             records, state = self._committed
             return records.patients(state)
-        rows = self._remaining_rows(len(self._share.train))
-        patients = number_patients(self._initial)[rows]
+        rows = self._order.list_remaining(len(self._share.train))
+        patients = number_patients(self._order.first)[rows]
         return {0: frozenset(patients.tolist())}  # all records are in one block
 
     def commit_to_records(self) -> DataStatement | None:
@@ -146,8 +145,7 @@ class LocalData:
     def _commit(self, samples: Samples) -> Digest:
         return salt_digest(samples_digest(samples), self._own.salt)
 
-    def _remaining(self, count: int) -> Samples:
-        return self._initial.take(self._remaining_rows(count))
-
-    def _remaining_rows(self, count: int) -> NDArray[np.int64]:
-        return list_remaining_rows(self.plan.seed, self.node, len(self._initial), count)
+    def _train_on(self, samples: Samples) -> None:
+        if samples is not self._share.train:
+            self._share = Share(samples, self._share.local)
+            self._training.restrict(samples)
