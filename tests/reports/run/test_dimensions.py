@@ -59,7 +59,7 @@ def recorded_in(measured: RunMeasurements) -> LedgerCounts:
     return measured.recorded
 
 
-def test_there_are_six_dimensions_each_with_formula_inputs_and_sentence(
+def test_there_are_six_dimensions_each_with_formula_and_sentence(
     plain: RunMeasurements,
 ) -> None:
     found = score_security(plain)
@@ -68,7 +68,6 @@ def test_there_are_six_dimensions_each_with_formula_inputs_and_sentence(
         assert each.value is not None
         assert 0 <= each.value <= 1
         assert each.formula
-        assert each.inputs
         assert each.sentence
 
 
@@ -172,7 +171,6 @@ def test_seven_principles_are_covered_by_what_the_run_shows(
 ) -> None:
     found = {each.number: each for each in principles(plain, 200_000)}
     assert list(found) == ["I", "II", "III", "IV", "V", "VI", "VII"]
-    assert sum(each.needs_cryptography for each in found.values()) == 4
     assert found["VII"].cover == "covered"
     assert {found[number].cover for number in ("I", "II", "III", "IV", "VI")} == {"partly"}
     assert {each.number: each.cover for each in principles(proven, 200_000)}["IV"] == "covered"

@@ -44,8 +44,6 @@ class LedgerCounts:
     """Counts over the reference replica of a run."""
 
     replica: str
-    block_count: int
-    """Valid blocks, including the genesis."""
     hospital_count: int
     """Hospitals that were members at some time."""
     committed_count: int
@@ -234,7 +232,6 @@ class _LedgerCounter:
     def add(self, block: Block, state: ChainState) -> None:
         """Count the block that led to a state of the chain."""
         self._state = state
-        self._counts["blocks"] += 1
         self._count_signatures(block, state)
         body, seal = block.core.body, block.seal
         refused = [verdict for verdict in seal.verdicts if not verdict.accept and body is not None]
@@ -286,7 +283,6 @@ class _LedgerCounter:
         committed = {hospital.node for hospital in self._state.genesis.data.hospitals}
         return LedgerCounts(
             replica,
-            self._counts["blocks"],
             len(members),
             len(members & committed),
             dict(self._signatures),

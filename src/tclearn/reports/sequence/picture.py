@@ -18,7 +18,7 @@ from tclearn.formatting.humanize import abbreviate_names, printable
 from tclearn.formatting.markup import Markup, tag
 from tclearn.formatting.parts import Role
 
-from ..charts.palette import PALETTE, VALUE_ROLES
+from ..charts.palette import FONT, PALETTE, VALUE_ROLES
 from ..charts.text import wrap as wrap_to_width
 from .diagram import Diagram
 from .layout import BOX_PX, LINE_PX, NARROW_GAP_PX, Box, place_steps
@@ -29,7 +29,6 @@ LABEL_MAX: Final = 18
 """The most characters of a label."""
 _BOX_SHARE: Final = 0.94
 """The part of a lane's width that a box takes."""
-_FONT: Final = "Arial, Liberation Sans, Helvetica, sans-serif"
 _ROLES: Final[dict[StepKind, Role]] = {
     StepKind.ACCEPT: "accepted",
     StepKind.REJECT: "rejected",
@@ -86,7 +85,7 @@ def draw_figure(diagram: Diagram) -> str:
         width=str(width),
         height=str(height),
         viewBox=f"0 0 {width} {height}",
-        font_family=_FONT,
+        font_family=FONT,
         font_size="10",
         text_anchor="middle",
         fill=_colour("text"),
@@ -132,7 +131,7 @@ class _Lanes:
             *map(self._draw_step, self._boxes),
             width="100%",
             height=str(self.height),
-            font_family=_FONT,
+            font_family=FONT,
             font_size="10",
             text_anchor="middle",
             **attributes,
