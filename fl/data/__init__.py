@@ -16,12 +16,11 @@ from .builtin_datasets import breast_cancer
 from .cohort import Cohort, Share, build_cohort, fit_on_division
 from .dataset import Dataset, Samples, concatenate_samples, samples_digest
 from .partition import ByLabel, BySite, Dirichlet, Iid, Partition, Quantity
-from .preprocessing import DEVIATIONS_MAX, FittedPreprocessing, Preparation
+from .preprocessing import FittedPreprocessing, Preparation
 from .splits import Division, Fractions, check_disjoint, check_rows, divide
 from .zkfl_pq import zkfl_pq
 
 __all__ = [
-    "DEVIATIONS_MAX",
     "ByLabel",
     "BySite",
     "Cohort",

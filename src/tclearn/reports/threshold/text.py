@@ -188,9 +188,9 @@ def breaks_below_third(row: Tolerance, hospital_count: int) -> bool:
     return row.breaks is not None and 3 * row.breaks < (_count_members(row, hospital_count) or 0)
 
 
-def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
+def advise(result: FaultTolerance) -> str:
     """The lines of `list_advice` as plain text."""
-    return "\n".join(map(strip_styles, list_advice(result, is_brief=is_brief)))
+    return "\n".join(map(strip_styles, list_advice(result)))
 
 
 def list_advice(result: FaultTolerance, *, is_brief: bool = False) -> list[Text]:

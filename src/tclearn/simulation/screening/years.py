@@ -4,7 +4,7 @@ A *vault* holds one person's encrypted visits in the cloud; see `vault/`.
 """
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -59,16 +59,13 @@ class VaultTrial:
     """Whether another key opens the last result, as if the owner's key were lost or destroyed."""
 
 
-def run_vault_trial(
-    people: ScreeningCohort, directory: Path, seed: int, advance: Callable[[], None] = lambda: None
-) -> VaultTrial | None:
+def run_vault_trial(people: ScreeningCohort, directory: Path, seed: int) -> VaultTrial | None:
     """Keep the vaults of some people with several visits; None if there are no such people.
 
     Args:
         people: The cohort.
         directory: An empty directory for the vaults.
         seed: Orders the training.
-        advance: Called after each person.
     """
     names, counts = np.unique(people.persons, return_counts=True)
     vault_owners = names[counts > 1][:PERSONS]
@@ -79,7 +76,6 @@ def run_vault_trial(
     for person in vault_owners:
         visits = people.screened.features[people.persons == person]
         histories.append(_keep_vault(visits, models, directory / str(person)))
-        advance()
     years = [year for history in histories for year in history.years]
     decrypted = np.concatenate([year.decrypted for year in years])
     clear = np.concatenate([year.clear for year in years])
