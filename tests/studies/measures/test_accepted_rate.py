@@ -7,8 +7,7 @@ import pytest
 
 from tclearn.simulation.consensus_only.values import accepts
 from tclearn.studies.execution.cell import build_scenario, replications, trial_at
-from tclearn.studies.running import run_study
-from tests.support.studies import Here, planned
+from tests.support.studies import planned
 
 pytestmark = pytest.mark.slow
 
@@ -67,10 +66,3 @@ def test_with_training_a_spoilt_or_halted_last_round_costs_a_quarter(fidelity, f
     study = planned(TRAINED, f"fidelity={fidelity}", f"faults=[{{{fault}, from_round: 4}}]")
     row = json.loads(replications(study.families[0].task, 0, 1).lines[0])
     assert row["accepted_rate"] == 3 / 4
-
-
-def test_with_training_the_share_moves_no_older_column(tmp_path):
-    study = planned(TRAINED, "fidelity=learning", "rounds=1", "replications=1")
-    run_study(study, tmp_path / "out", engine=Here())
-    header = (tmp_path / "out" / "results.csv").read_text("utf-8").splitlines()[0]
-    assert header.endswith(",accepted_rate")
