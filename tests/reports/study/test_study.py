@@ -40,7 +40,8 @@ def test_thresholds_are_drawn_against_the_number_of_hospitals_with_theory_beside
 
 def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
     page = study_page(load_study(make_study(tmp_path, threshold_results())))
-    assert page.story.endswith("43 % to 50 % of the hospitals; theory predicts the same.")
+    assert page.verdict.words.endswith("43 % to 50 % of the hospitals")
+    assert page.story == "Theory predicts the same."
     assert page.opens_with_verdict
     assert page.picture == one(threshold_parts(threshold_results()))
     assert collect_charts(page).count(page.picture) == 1

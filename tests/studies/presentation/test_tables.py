@@ -14,6 +14,7 @@ from tclearn.studies.estimation.threshold_claims import judge_theory
 from tclearn.studies.measures import MEASURES
 from tclearn.studies.presentation.description import switch_measure
 from tclearn.studies.presentation.fewest import fewest_table
+from tclearn.studies.presentation import tables
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.tables import SHORT_ROW_COUNT_MAX, result_parts
 from tclearn.studies.results_schema import parse_study_facts
@@ -179,13 +180,20 @@ def test_a_guide_renames_a_baseline_on_the_axis_of_a_chart():
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_workers")
-def test_the_last_line_is_a_command_that_prints_the_details(tmp_path, monkeypatch):
+def test_the_last_line_is_a_command_that_prints_the_details_if_any(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("small.yaml").write_text(SMALL, "utf-8")
     short = tclearn("study", "small.yaml", "--quick", "--workers", "1").stdout
     assert "fork in" in short
+    assert "--verbose" not in short
+
+    monkeypatch.setattr(tables, "SHORT_ROW_COUNT_MAX", 1)
+    short = tclearn("study", "small.yaml", "--quick", "--resume", "--workers", "1").stdout
+    assert "more rows" in short
     _, _, *again = shlex.split(short.splitlines()[-1])
-    assert "search unfinished" in tclearn(*again).stdout
+    details = tclearn(*again).stdout
+    assert "search unfinished" in details
+    assert "more rows" not in details
 
 
 @pytest.mark.slow
