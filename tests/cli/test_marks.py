@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.analysis.watermarking.keys import read_bit_counts, read_key
+from tclearn.fl.models.model import from_bytes, initial_weights, read_model_spec, to_bytes
 from tests.support.program import called, one_object
 from tests.support.recorded import recorded
 
@@ -58,6 +59,28 @@ def test_of_two_owners_the_one_who_registered_first_is_right(own: Path) -> None:
     assert found["owner"] == "hospital-1"
     untouched = called("watermark", "extract", own / "model.safetensors", *keys)
     assert untouched[0] == 1
+
+
+def test_the_original_reveals_a_permuted_mark_and_puts_none_into_other_models(own: Path) -> None:
+    model, marked, suspect = own / "model.safetensors", own / "marked", own / "suspect"
+    key = ("--key", own / "key")
+    (own / "key").write_text("ab" * 32 + "\nbits 64\n")
+    words = ("--run", own / "run", "--owner", "hospital-1", "--bits", "64", "--out", marked)
+    assert called("watermark", "embed", model, *key, *words)[0] == 0
+    spec = read_model_spec(marked.read_bytes())
+
+    def extract(weights, *more):
+        suspect.write_bytes(to_bytes(weights))
+        return called("watermark", "extract", suspect, *key, *more)[0]
+
+    permuted = dict(from_bytes(spec, marked.read_bytes()))
+    for name, axis in (("layers.00.weight", 0), ("layers.00.bias", 0), ("layers.01.weight", 1)):
+        permuted[name] = permuted[name].flip(axis)
+    assert extract(permuted) == 1
+    assert extract(permuted, "--original", model) == 0
+    for unrelated in (initial_weights(spec, seed) for seed in range(100, 105)):
+        assert extract(unrelated, "--original", model) == 1
+        assert extract(unrelated, "--original", marked) == 2
 
 
 def test_a_card_may_be_in_url_safe_base64(own: Path) -> None:

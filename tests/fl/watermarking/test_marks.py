@@ -137,6 +137,7 @@ def test_units_in_another_order_hide_no_mark(marked: Weights) -> None:
     torch.testing.assert_close(logits(hidden, features), logits(marked, features))
     assert extract(hidden, KEY).p_value > ALPHA
     assert extract(align_units(marked, hidden), KEY).errors == 0
+    assert extract(align_units(MODEL, hidden), KEY).p_value < 1e-50
 
 
 def test_a_mark_has_no_more_bits_than_its_layer_has_weights() -> None:

@@ -168,7 +168,7 @@ def extract(
     ] = None,
     original: Annotated[
         Path | None,
-        typer.Option(help="The watermarked model, used to undo a permutation of hidden units."),
+        typer.Option(help="The unmarked model, used to undo a permutation of hidden units."),
     ] = None,
 ) -> Output:
     """Detect watermarks in a model, and show whose claim was registered first.
