@@ -129,9 +129,10 @@ def test_a_watermark_trains_on_the_rows_that_the_ledger_says_remain(tmp_path, mo
     assert (refused.returncode, "were withdrawn" in refused.stderr) == (2, True)
 
 
-def test_a_watermark_says_that_it_voids_differential_privacy(tmp_path):
+def test_a_watermark_of_a_private_model_depends_on_no_hospitals_rows(tmp_path):
     settings = "rounds=1", "training.scheme=fedavg", "privacy={level: record, epsilon: 3}"
     call = make_run(tmp_path, settings=[*settings, "training.batch_size=all"])
     call("export-model run")
-    done = call(f"{EMBED} hospital-1 --json")
-    assert (done.returncode, "differential privacy does not cover" in done.stderr) == (0, True)
+    for owner in ("hospital-1", "hospital-2"):
+        result(call(f"{EMBED} {owner} --out {owner} --json"))
+    assert (tmp_path / "hospital-1").read_bytes() == (tmp_path / "hospital-2").read_bytes()
