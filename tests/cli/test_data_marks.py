@@ -50,6 +50,31 @@ def test_a_column_is_kept_when_asked(place: Path) -> None:
     assert before != after
 
 
+@pytest.mark.parametrize(
+    ("step", "changed"), [(0.01, {"dose", "crp"}), (1, {"dose", "crp", "year"})]
+)
+def test_ids_zeros_and_if_possible_whole_numbers_stay_as_they_are(tmp_path, step, changed):
+    rng, count = np.random.default_rng(0), 300
+    columns = {
+        "mrn": rng.integers(1000, 1100, count),
+        "hadm_id": rng.permutation(count) + 1,
+        "year": rng.integers(1930, 2000, count),
+        "dose": np.maximum(rng.integers(-100, 500, count), 0) * step,
+        "crp": rng.integers(1, 500, count) * step,
+    }
+    file, key = tmp_path / "x.csv", ("--key", tmp_path / "k", "--for", "a")
+    (tmp_path / "k").write_text("ab" * 32)
+    table = np.column_stack(list(columns.values()))
+    np.savetxt(file, table, "%g", ",", header=",".join(columns), comments="")
+    assert called("data", "mark", file, *key)[0] == 0
+    before, after = (
+        np.genfromtxt(path, delimiter=",", names=True) for path in (file, tmp_path / "x-a.csv")
+    )
+    assert {name for name in columns if (before[name] != after[name]).any()} == changed
+    assert all((np.sign(before[name]) == np.sign(after[name])).all() for name in columns)
+    assert called("data", "trace", tmp_path / "x-a.csv", *key, "--original", file)[0] == 0
+
+
 def test_a_detached_seal_names_the_line(place: Path) -> None:
     file = place / "clinic.csv"
     _, out, _ = called("data", "seal", file, "--key", place / "k", "--json")

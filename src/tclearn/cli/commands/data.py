@@ -110,7 +110,7 @@ def split(scenario: ScenarioArgument, overrides: SetOption = None) -> Output:
         return split_output(loaded, read_data(loaded.data))
 
 
-@command(commands, "data mark clinic.csv --for university --key data.key --keep patient")
+@command(commands, "data mark clinic.csv --for university --key data.key")
 def mark(
     file: FileArgument,
     destination: Annotated[str, typer.Option("--for", metavar="NAME", help="The recipient.")],
