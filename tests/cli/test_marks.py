@@ -83,6 +83,15 @@ def test_the_original_reveals_a_permuted_mark_and_puts_none_into_other_models(ow
         assert extract(unrelated, "--original", marked) == 2
 
 
+def test_a_key_that_another_command_has_just_made_is_kept(tmp_path, monkeypatch) -> None:
+    def draw_while_overtaken(size):
+        (tmp_path / "key").write_text("ab" * size)
+        return "cd" * size
+
+    monkeypatch.setattr("secrets.token_hex", draw_while_overtaken)
+    assert read_key(tmp_path / "key", make=True).hex() == "ab" * 32
+
+
 def test_a_card_may_be_in_url_safe_base64(own: Path) -> None:
     (card,) = (each for each in own.glob("model.*") if each.suffix != ".safetensors")
     envelope = json.loads(card.read_bytes())

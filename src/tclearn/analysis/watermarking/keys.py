@@ -5,13 +5,14 @@ The first line is the key. A line such as ``bits 64`` notes the length of a mark
 
 import re
 import secrets
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import digest
 from tclearn.fl.readers.encodings import decode_text
 from tclearn.fl.watermarking.signs import KEY_SIZE
-from tclearn.ledger.storage.durability import read_regular, replace_file
+from tclearn.ledger.storage.durability import create_file, read_regular, replace_file
 
 from .errors import MarkError
 
@@ -35,7 +36,8 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
     try:
         if make and not path.exists():
             path.parent.mkdir(parents=True, exist_ok=True)
-            replace_file(path, secrets.token_hex(KEY_SIZE).encode() + b"\n", mode=0o600)
+            with suppress(FileExistsError):  # another command has just made it, and uses it
+                create_file(path, secrets.token_hex(KEY_SIZE).encode() + b"\n", mode=0o600)
         text = _BITS_LINE.sub("", _read_text(path))
     except OSError as error:
         raise MarkError(f"cannot read the key {path}: {error.strerror}") from None
