@@ -26,9 +26,11 @@ def start_a_process():
     return process.exitcode
 
 
-def test_a_call_may_start_processes():
+def test_a_local_cluster_needs_its_certificate_and_lets_a_call_start_processes():
     with closing(cluster.start(None, 1)) as engine:
         assert engine.submit(start_a_process).result(TIME_LIMIT_S) == 0
+        with pytest.raises(EngineError, match="needs a certificate"):
+            cluster.start(engine._cluster.scheduler_address, 1)
 
 
 @pytest.fixture

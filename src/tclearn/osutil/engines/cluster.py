@@ -104,6 +104,7 @@ def _start_local_cluster(distributed: Any, workers: int) -> "DaskEngine":
                 threads_per_worker=1,
                 processes=True,
                 memory_limit=0,  # or a worker pauses at one core's share of the memory
+                security=True,  # or any user of this machine could run code as ours
                 dashboard_address=None,
                 silence_logs=logging.CRITICAL,
             )
