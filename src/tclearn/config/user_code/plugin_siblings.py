@@ -21,14 +21,15 @@ SIBLINGS_MAX: Final = 200
 PACKAGE_SUFFIX: Final = "_folder"
 """Appended to the module name of a user's file to name the package of its siblings."""
 
-_ALWAYS_INSTALLED: Final = frozenset({*sys.stdlib_module_names, "numpy", "tclearn", "torch"})
+ALWAYS_INSTALLED: Final = frozenset({*sys.stdlib_module_names, "numpy", "tclearn", "torch"})
+"""The packages that no sibling can replace; `provenance` records their versions."""
 _PACKAGE_FILE: Final = "__init__.py"
 
 Siblings = Mapping[str, bytes]
 """The content of each sibling by its path from the folder, such as `nets/unet.py`."""
 
 
-class _Import(NamedTuple):
+class Import(NamedTuple):
     """A module that an import statement may load."""
 
     name: str
@@ -55,7 +56,7 @@ def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, byt
     waiting = [(file.name, read(file))]
     while waiting:
         importer, source = waiting.pop()
-        for name, is_relative in _list_imports(source, _package_of(importer)):
+        for name, is_relative in list_imports(source, _package_of(importer)):
             if not is_relative and _means_installed(name, look_up):
                 continue
             for path in _paths_of(name):
@@ -72,6 +73,18 @@ def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, byt
     return dict(sorted(sought.items()))
 
 
+def list_outside_imports(sources: Mapping[str, bytes]) -> set[str]:
+    """The modules that a file and its siblings, given by path, may import from elsewhere."""
+    in_folder = {path.partition("/")[0].removesuffix(".py") for path in sources}
+    return {
+        name
+        for path, source in sources.items()
+        for name, is_relative in list_imports(source, _package_of(path))
+        if not is_relative
+        and (name.partition(".")[0] not in in_folder or _means_installed(name, sources.get))
+    }
+
+
 def _means_installed(name: str, look_up: Callable[[str], bytes | None]) -> bool:
     """Whether an absolute import refers to an installed package, rather than to a sibling.
 
@@ -79,10 +92,10 @@ def _means_installed(name: str, look_up: Callable[[str], bytes | None]) -> bool:
     the package that it uses. What is installed is not asked: it differs on an auditor's machine.
     """
     top = name.partition(".")[0]
-    if top in _ALWAYS_INSTALLED:
+    if top in ALWAYS_INSTALLED:
         return True
     source = look_up(f"{top}.py")
-    return source is not None and _Import(top, is_relative=False) in _list_imports(source, "")
+    return source is not None and Import(top, is_relative=False) in list_imports(source, "")
 
 
 def holds_file(folder: Path, path: str) -> bool:
@@ -123,7 +136,7 @@ def _lineage(module: str) -> Iterator[str]:
 
 
 @lru_cache(1024)
-def _list_imports(source: bytes, package: str) -> tuple[_Import, ...]:
+def list_imports(source: bytes, package: str) -> tuple[Import, ...]:
     """All modules that the import statements of a file may load."""
     try:
         tree = ast.parse(source)
@@ -139,7 +152,7 @@ def _list_imports(source: bytes, package: str) -> tuple[_Import, ...]:
         else:
             continue
         is_relative = isinstance(node, ast.ImportFrom) and node.level > 0
-        imports += [_Import(package, is_relative) for name in names for package in _lineage(name)]
+        imports += [Import(package, is_relative) for name in names for package in _lineage(name)]
     return tuple(dict.fromkeys(imports))
 
 

@@ -13,7 +13,7 @@ import re
 import sys
 import threading
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass
 from difflib import get_close_matches
 from functools import lru_cache, partial
@@ -234,6 +234,18 @@ def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = 
             line = lines.get(name, 1)
             return Plugin(plugin_ref.file, name, names[name], line, tuple(siblings), repeatable)
     raise PluginError(_describe_missing(plugin_ref, agreed, lines))
+
+
+def execute_unless_loaded(file: Path) -> None:
+    """Execute a user's file for its effect on `sys.path`; `load_plugin` reports any failure."""
+    if not code_is_allowed() or any(m.__file__ == str(file) for m in code_executed().values()):
+        return
+    from tclearn.fl.training.numerics import pin  # loads torch
+
+    pin()  # the file may compute, after which the kernels could no longer be chosen
+    siblings = tuple(read_siblings(file).items())
+    with suppress(PluginError), seeded(0):
+        _run(str(file), read_content(file), siblings, repeatable=False)
 
 
 def seeded_for_code(seed: int) -> AbstractContextManager[None]:

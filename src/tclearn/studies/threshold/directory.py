@@ -11,8 +11,10 @@ from pydantic import TypeAdapter, ValidationError
 
 from tclearn.config.errors import sanitise_input
 from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.plugin_dependencies import describe_dependencies
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.pinned_files import checkpoints_unchanged
+from tclearn.loading.scenario import read_plugin_sources
 from tclearn.osutil.directories import REMEDY, ResultDirectory, iter_numbered_paths
 from tclearn.simulation.runs.reading.anchoring import ANCHOR_SUFFIX
 from tclearn.simulation.runs.stored.same_work import digest_weights, digest_work
@@ -34,12 +36,14 @@ def describe_measurement(
     """Return the content of `RECORD_FILE`. Files count by their contents, not by their paths."""
     with checkpoints_unchanged():
         identity = digest_work(scenario, digest_weights(scenario))
+        dependencies = describe_dependencies(read_plugin_sources(scenario))
     return {
         "environment": software_versions("learning"),
         "margin": float(margin.removesuffix("%")),
         "seeds": seeds,
         "quick": quick,
         "scenario": identity.hex(),
+        "imports": dependencies,
     }
 
 
@@ -72,6 +76,8 @@ class ThresholdDirectory(ResultDirectory):
             what = f"{name} {sanitise_input(str(before))}, and this is {now}"
             if key == "scenario":
                 what = "another scenario, seed or input file"
+            elif key.startswith("imports."):
+                what = f"another version of the module {name.removeprefix('imports.')}"
             elif key in ("seeds", "quick"):
                 what = f"another choice of --{key}"
             return StudyError(

@@ -2,17 +2,23 @@
 
 They are if they have the same settings, files and pretrained weights. Files count by their content.
 Descriptions and expectations don't count, and neither does the salt that a stored run draws.
+The modules that custom code imports from elsewhere count too, but only while work is resumed.
 """
 
+import json
 from dataclasses import replace
 from typing import Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import ModuleModel
+from tclearn.config.user_code.plugin_dependencies import describe_dependencies, find_changed
+from tclearn.config.user_code.plugins import read_sources
 from tclearn.crypto.digest import Digest, digest, sha256
+from tclearn.formatting.humanize import printable
+from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.versions import CURRENT
-from tclearn.loading.scenario import committed_scenario_digest
+from tclearn.loading.scenario import committed_scenario_digest, iter_files
 
 from .recorded import private_lists
 
@@ -52,6 +58,29 @@ def digest_weights(scenario: Scenario) -> bytes:
     model = build_architecture(scenario, split_cohort(scenario))
     model = replace(model, has_moments=scenario.training.server is not None)
     return sha256(make_first_file(scenario.seed, model)) + (frozen_digest(model) or b"")
+
+
+def check_dependencies(scenario: Scenario) -> None:
+    """Keep a run's dependencies as its first result, or compare them with the kept ones.
+
+    The record is thus lost only together with the work that it describes.
+
+    Raises:
+        StoreError: The kept work was computed with other modules.
+    """
+    from tclearn.fl.kept_work import Form, remember  # loads torch
+
+    # Small parts stay in the log, whereas one large part would be a file that can be lost alone.
+    form: Form[dict[str, str]] = Form(
+        lambda described: [json.dumps(item).encode() for item in described.items()],
+        lambda parts: dict(map(json.loads, parts)),
+    )
+    now = describe_dependencies(read_sources(str(file) for _, file in iter_files(scenario)))
+    if changed := find_changed(remember(form, lambda: ["dependencies"], lambda: now), now):
+        raise StoreError(
+            f"its code imports {printable(changed[0])}, which has changed since the run began; "
+            "restore that module, or start a new run"
+        )
 
 
 def digest_recorded_weights(scenario: Scenario, genesis: Genesis) -> bytes:
