@@ -48,7 +48,7 @@ def test_list_shows_a_dozen_starting_points_and_json_everything():
         ("run quickstart --time-limit=5s", "--set time_limit=5s"),
         ("run quickstart --set rounds=2 training.epochs=3", "--set training.epochs=3"),
         ("run quickstart --seed 1 --nothing", "No such option"),
-        ("show quickstart --set network.latency=200", "network.latency: 50 ms"),
+        ("show quickstart --set network.latency=200", "a duration with a unit"),
         ("audit mine.yaml", "tclearn run mine.yaml"),
     ],
 )

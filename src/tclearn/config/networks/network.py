@@ -5,7 +5,15 @@ from itertools import combinations, pairwise
 from pathlib import Path
 from typing import Annotated, Final, Literal, NamedTuple, Self, TypeAlias
 
-from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema, model_validator
+from pydantic import (
+    BeforeValidator,
+    Discriminator,
+    Field,
+    Tag,
+    TypeAdapter,
+    WithJsonSchema,
+    model_validator,
+)
 
 from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
 
@@ -27,6 +35,7 @@ from ..schema.fields import (
     yaml_default,
 )
 from ..schema.short_forms import OrName, expand_latency
+from ..schema.units import format_duration
 
 EDGES_MAX: Final = 100_000
 """The most links in a list of edges or a file."""
@@ -132,10 +141,17 @@ class Empirical(Section):
     """The path of a file with a delay in each line, relative to the scenario file."""
 
 
+def _read_latency(value: object) -> object:
+    """Read a bare number as a duration too, so that the error asks for its unit."""
+    if isinstance(value, (int, float)):
+        value = format_duration(TypeAdapter(DurationUs).validate_python(value))
+    return expand_latency(value)
+
+
 Latency: TypeAlias = Annotated[
     Constant | Uniform | Normal | Lognormal | Gamma | Empirical,
     Field(discriminator="distribution"),
-    BeforeValidator(expand_latency),
+    BeforeValidator(_read_latency),
     OrName(DurationUs),
 ]
 
