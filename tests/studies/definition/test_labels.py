@@ -16,6 +16,7 @@ STUDY = "study: s\nscenario: {hospitals: 4, rounds: 1, training: fedavg}\nreplic
 LATENCY = STUDY + "question: {kind: mean, of: latency_us}\n"
 SCORE = STUDY + "question: {kind: mean, of: test_score}\n"
 MASKED = "{protection: masking, proof.norm_bound: 1}"
+LIMITED_STAR = str([[1, other, {"bandwidth": "1 Gbit/s"}] for other in (2, 3, 4)])
 
 
 @pytest.mark.parametrize(
@@ -62,7 +63,17 @@ def test_an_axis_that_acts_in_some_cell_is_accepted(text):
         ("network.retransmit: [1 s, 2 s]", (), {(True, 10**8)}),
         ("network.bandwidth: [unlimited, 1 Gbit/s]", (), {(True, None)}),
         ("network.bandwidth: [unlimited, 1 Gbit/s]", ("network.uplink=1 Mbit/s",), {(True, 10**6)}),
-        ("n: {usual: {}, lan: {network.bandwidth: 1 Gbit/s}}", (), {(True, 10**8), (True, None)}),
+        ("n: {usual: {}, lan: {network.bandwidth: 1 Gbit/s}}", (), {(True, None)}),
+        ("network: [{reordering: 0 %}, {reordering: 5 %}]", (), {(False, 10**8)}),
+        ("n: {reset: {network: {}}, free: {network.order: free}}", (), {(False, 10**8)}),
+        (f"n: {{usual: {{}}, limited: {{network.graph: {LIMITED_STAR}}}}}", (), {(True, None)}),
+        ("network.tcp: [auto, false]", (), {(True, 10**8), (False, 10**8)}),
+        ("n: {usual: {}, free: {network.uplink: unlimited}}", (), {(True, 10**8), (True, None)}),
+        (
+            "n: {a: {network.tcp: auto}, b: {}, c: {network.order: free}}",
+            (),
+            {(True, 10**8), (False, 10**8)},
+        ),
     ],
 )
 def test_an_axis_of_one_network_key_changes_nothing_else(sweep, settings, expected):
@@ -102,16 +113,34 @@ def test_cells_with_and_without_privacy_train_on_the_same_patients(scenario, exp
 
 
 @pytest.mark.parametrize(
+    ("sweep", "expected"),
+    [
+        ("p: {plain: {data: {}}, private: {privacy: {epsilon: 8}}}", [0, 0]),
+        ("p: {plain: {}, private: {privacy.epsilon: 8, data.local_fraction: 10 %}}", [25, 10]),
+        ("privacy: [none, {epsilon: 8}], data.local_fraction: [10 %, auto]", [10, 25, 10, 0]),
+    ],
+)
+def test_only_an_axis_that_names_the_local_fraction_varies_it(sweep, expected):
+    study = planned(f"{SCORE}sweep: {{{sweep}}}")
+    for each in (study, planned(resolved_yaml(study.file))):
+        sections = [family.task.scenario.data for family in each.families]
+        assert [data.local_fraction_ppm / 10_000 for data in sections] == expected
+
+
+@pytest.mark.parametrize(
     ("scenario", "points", "expected"),
     [
         ("{}", "plain: {}, dp: {privacy.epsilon: 8}", [0, 0]),
         ("{}", "plain: {privacy: none}, dp: {privacy: {epsilon: 8}}", [0, 0]),
         ("{privacy: {epsilon: 8}}", "plain: {privacy: none}, dp: {}", [0, 0]),
-        # Among other defences, each is compared with its own defaults.
+        ("{}", "longer: {rounds: 3}, dp: {privacy.epsilon: 8}", [0, 0]),
+        ("{validation.epsilon_local: 1 %}", "plain: {}, dp: {privacy.epsilon: 8}", [0, 0]),
+        # A defence that needs the local validation sets keeps them.
+        ("{}", "recall: {recall: {}}, dp: {privacy.epsilon: 8}", [250_000, 0]),
         ("{}", "strict: {validation.epsilon_local: 1 %}, dp: {privacy.epsilon: 8}", [250_000, 0]),
     ],
 )
-def test_labels_that_differ_only_in_privacy_train_on_the_same_patients(scenario, points, expected):
+def test_labels_with_and_without_privacy_train_on_the_same_patients(scenario, points, expected):
     study = planned(
         f"study: s\nscenario: {scenario}\nsweep: {{defence: {{{points}}}}}\n"
         "question: {kind: mean, of: test_score}"

@@ -12,9 +12,9 @@ from tclearn.reports.study.measures import find_scale
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.estimation.threshold_claims import judge_theory
 from tclearn.studies.measures import MEASURES
+from tclearn.studies.presentation import tables
 from tclearn.studies.presentation.description import switch_measure
 from tclearn.studies.presentation.fewest import fewest_table
-from tclearn.studies.presentation import tables
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.tables import SHORT_ROW_COUNT_MAX, result_parts
 from tclearn.studies.results_schema import parse_study_facts

@@ -1,69 +1,83 @@
-"""Keeps an axis of one key from also changing a default that follows that key.
+"""Keeps an axis from also changing a default that follows one of its keys.
 
-`reordering` turns TCP off, and a `bandwidth` removes the default uplink. If only some values of an
-axis did so, reordering would seem to speed a run up, and an unlimited bandwidth to slow it down.
-`privacy` removes the local validation sets, so only its cells would train on those patients.
+`reordering` turns TCP off, and a `bandwidth` removes the default uplink. If only some cells did so,
+reordering would seem to speed a run up, and an unlimited bandwidth to slow it down. `privacy`
+removes the local validation sets, so only its cells would train on those patients.
+
+Checked scenarios are compared, so it does not matter how an axis is written. A cell keeps a value
+that the scenario or an axis has chosen.
 """
 
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from typing import Any, Final
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
 
-from pydantic import ValidationError
-
-from tclearn.config.networks.network import IDEAL_NETWORK, NetworkSection
-from tclearn.config.schema.fields import AUTO
-from tclearn.config.schema.removal import NONE
-from tclearn.config.schema.short_forms import find_root
-
-from .axes import Axis, Point, list_settings
-
-_FOLLOWERS: Final = {
-    "reordering": "tcp",
-    "order": "tcp",
-    "retransmit": "tcp",
-    "bandwidth": "uplink",
-}
-"""For a key of `network`, the key whose `auto` depends on it."""
+from tclearn.config.parsing.document import Document, find
+from tclearn.config.scenario import Scenario
+from tclearn.config.schema.fields import AUTO, UNLIMITED
+from tclearn.config.user_code.plugin_refs import is_plugin
 
 
-def align_defaults(scenario: dict[str, Any], axes: Sequence[Axis]) -> None:
-    """Turn off in all cells what one value of an axis turns off, unless the scenario has chosen."""
+class Follower(NamedTuple):
+    """A key whose `auto` is turned off by other keys."""
 
-    def pin(name: str, key: str, value: object) -> None:
-        section = scenario.setdefault(name, {})
-        if isinstance(section, dict) and section.get(key, AUTO) == AUTO:
-            section[key] = value
+    path: tuple[str, str]
+    off: object
+    """The value that turns it off."""
+    is_on: Callable[[Scenario], bool]
+    list_uses: Callable[[Scenario], Iterable[object]] = lambda _: ()
+    """The settings of a scenario that act only while it is on."""
 
-    for key, follower in _FOLLOWERS.items():
-        if _turns_off(key, _list_values(axes, f"network.{key}")):
-            pin("network", follower, IDEAL_NETWORK[follower])
-    if any(_switches_privacy(axis, scenario) for axis in axes):
-        pin("data", "local_fraction", "0 %")
-
-
-def _switches_privacy(axis: Axis, scenario: Mapping[str, Any]) -> bool:
-    """Whether an axis of any name sets only `privacy`, and just some of its values have it."""
-
-    def has_privacy(point: Point) -> bool:
-        if not point.settings:
-            return scenario.get("privacy") not in (None, NONE)
-        last = point.settings[-1]
-        return last.path != "privacy" or last.value not in (None, NONE)
-
-    roots = {find_root(setting.path) for setting in list_settings([axis])}
-    return roots == {"privacy"} and set(map(has_privacy, axis.points)) == {True, False}
+    def is_left_open(self, document: Document) -> bool:
+        """Whether a cell leaves the key to its default; an `auto` on an axis is a choice."""
+        value = find(document.tree, self.path)
+        assigned = (change.path for change in document.assignments)
+        is_on_axis = any(self.path[: len(path)] == path for path in assigned)
+        return value is None or (value == AUTO and not is_on_axis)
 
 
-def _list_values(axes: Sequence[Axis], key: str) -> list[Any]:
-    """The values on the axis of a key, if there is one."""
-    named = [axis for axis in axes if axis.name.removeprefix("scenario.") == key]
-    return [setting.value for setting in list_settings(named)]
+def _list_uses_of_local_sets(scenario: Scenario) -> Iterator[object]:
+    validation = scenario.validation
+    yield from (check for check in validation.checks if check == "local" or is_plugin(check))
+    if validation.epsilon_local_ppm is not None:
+        yield validation.epsilon_local_ppm
+    if scenario.recall is not None:
+        yield "recall"
 
 
-def _turns_off(key: str, values: Sequence[Any]) -> bool:
-    """Whether one of the values of a network key turns TCP or the uplink off."""
-    with suppress(ValidationError):  # the plan reports an invalid value
-        networks = (NetworkSection.model_validate({key: value}) for value in values)
-        return not all(network.tcp and network.has_uplinks for network in networks)
-    return False
+_FOLLOWERS: Final = (
+    Follower(("network", "tcp"), False, lambda scenario: scenario.network.tcp),
+    Follower(
+        ("network", "uplink"),
+        UNLIMITED,
+        lambda scenario: scenario.network.settle().uplink_bits_per_s is not None,
+    ),
+    Follower(
+        ("data", "local_fraction"),
+        "0 %",
+        lambda scenario: scenario.data.local_fraction_ppm > 0,
+        _list_uses_of_local_sets,
+    ),
+)
+
+
+def find_misaligned(cells: Sequence[tuple[Document, Scenario]]) -> Iterator[Follower]:
+    """Yield the defaults that are on in some cells, and off in others.
+
+    A default stays on if those cells alone use it, as when `recall` is compared with `privacy`.
+    """
+    for follower in _FOLLOWERS:
+        uses: dict[bool, set[object]] = {}
+        for document, scenario in cells:
+            if follower.is_left_open(document):
+                is_on = follower.is_on(scenario)
+                uses.setdefault(is_on, set()).update(follower.list_uses(scenario))
+        if len(uses) == 2 and uses[True] <= uses[False]:
+            yield follower
+
+
+def turn_off(document: Document, followers: Iterable[Follower]) -> None:
+    """Turn defaults off in the scenario of a cell, after its axes have been applied."""
+    for follower in followers:
+        if follower.is_left_open(document):
+            section, key = follower.path
+            document.tree.setdefault(section, {})[key] = follower.off
