@@ -87,7 +87,7 @@ def adopt_current_rules(document: Document, root: Path = ()) -> None:
         raise document.refuse((*root, *_SEMANTICS), sentence)
     convert_earlier_scenario(document, tree, assigned)
     if number < _FIRST_WITH_AUTO_SECRETS and not root:  # a study publishes no local scores
-        _unpin_local_fraction(tree, assigned)
+        unpin_local_fraction(tree, assigned)
 
 
 def convert_earlier_scenario(
@@ -123,7 +123,7 @@ def _unpin_secrets(tree: dict[str, Any], stored_default: str, assigned: Collecti
         tree["secrets"] = AUTO
 
 
-def _unpin_local_fraction(tree: dict[str, Any], assigned: Collection[Path]) -> None:
+def unpin_local_fraction(tree: dict[str, Any], assigned: Collection[Path]) -> None:
     """Let the earlier default follow `privacy`, unless `recall` or a custom check needs it."""
     path, checks = ("data", "local_fraction"), find(tree, ("validation", "checks"))
     has_own_check = isinstance(checks, list) and any(is_plugin(str(name)) for name in checks)
