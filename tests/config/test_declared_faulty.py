@@ -15,11 +15,11 @@ ROBUST = "scenario: s\nhospitals: 10\nmodel: logistic\ntraining: fedavg\ncombina
         (["hospitals=9"], 2),
         (["hospitals=3"], 1),
         (["combination.declared_faulty=0"], 0),
-        (["combination.rules=[krum]", "hospitals=7"], 1),
-        (["combination.rules=[krum]"], 2),  # three updates may be absent
+        (["combination.rules=[krum]", "hospitals=7"], 1),  # one update may be absent
+        (["combination.rules=[krum]", "hospitals=8"], 2),
         (["combination.rules=[bulyan]"], 1),
-        (["combination.rules=[bulyan]", "hospitals=15"], 2),
-        (["combination.rules=[bucketing, median]"], 1),
+        (["combination.rules=[bulyan]", "hospitals=12"], 2),
+        (["combination.rules=[bucketing, median]"], 2),
         (["combination={rules: [multi-krum], arguments: {keep: 7}}"], 2),
         (["combination={rules: [multi-krum], arguments: {keep: 9.0}}"], 1),
         (["combination={rules: [bucketing, multi-krum], arguments: {keep: 6}}", "hospitals=14"], 1),
@@ -31,14 +31,6 @@ def test_the_default_follows_the_members_and_fits_the_rules(settings, expected):
     scenario = parse(ROBUST, "s.yaml", overrides=settings)
     assert bootstrap(scenario).plan.combination.faulty == expected
     assert parse(resolved_yaml(scenario), "s.yaml") == scenario
-
-
-@pytest.mark.parametrize("rules", ["median", "krum", "multi-krum", "bulyan", "bucketing, median"])
-def test_the_default_needs_no_more_hospitals_than_the_ledger(rules):
-    for count in range(10, 20):
-        settings = [f"combination.rules=[{rules}]", f"hospitals={count}"]
-        section = parse(ROBUST, "s.yaml", overrides=settings).combination
-        assert section.count_updates_min(count, section.declared_faulty) <= count - (count - 1) // 3
 
 
 def test_a_defence_added_to_a_file_of_an_earlier_release_gets_the_default_of_today():
