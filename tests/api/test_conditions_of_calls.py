@@ -227,12 +227,12 @@ def test_a_replication_does_not_depend_on_those_before_it(tmp_path, fidelity, fa
 def test_a_call_that_begins_during_another_gets_a_folder_of_its_own(monkeypatch):
     others = []
 
-    def run_another(_):  # between the choice of the folder and its first file
-        monkeypatch.setattr(running, "scenario_warnings", lambda _: ())
+    def run_another(*_):  # between the choice of the folder and its first file
+        monkeypatch.setattr(running, "review_data", lambda *_: ())
         others.append(tclearn.run(SMALL))
         return ()
 
-    monkeypatch.setattr(running, "scenario_warnings", run_another)
+    monkeypatch.setattr(running, "review_data", run_another)
     assert tclearn.run(SMALL).path != others[0].path
 
 

@@ -173,12 +173,13 @@ def run_on(frame, **settings):
 def test_a_frame_keeps_its_test_fold_and_gets_the_remarks_of_a_file(capfd):
     frame = visits(fold=np.where(WHO < 30, "test", "train"), patientid=WHO)
     frame.loc[:9, "pulse"] = -999
-    run = run_on(frame)
+    with pytest.raises(tclearn.ScenarioError, match="give patient='patientid'"):
+        run_on(frame)
+    run = run_on(frame, **{"data.patient": "patientid"})
     said = capfd.readouterr().err
     assert sorted(run.predictions.row) == list(range(1, 151))
     assert "fold" not in run.model().columns
     assert "pulse: is -999 in 10 rows" in said
-    assert "give patient='patientid'" in said
     assert called("audit", "out", "--level", "L5")[0] == 0
 
 

@@ -235,7 +235,7 @@ def test_the_check_and_the_run_name_a_site_that_differs(usual, odd, words):
     for seed, (path, cells) in enumerate(sites.items()):
         save_table(patients(seed, x=cells), path)
     check = inspect_data_file([*sites])
-    (warning,) = collect_warnings(check.dataset)
+    (warning,) = collect_warnings(check.dataset).messages
     assert warning in collect_remarks(check)
     assert all(text in warning for text in ("x:", "west", words))
 
@@ -255,7 +255,7 @@ def test_only_the_check_doubts_the_unit_of_sites_that_differ_gradually():
     ]
     check = inspect_data_file(paths)
     assert any("another unit" in remark for remark in collect_remarks(check))
-    assert not list(collect_warnings(check.dataset))
+    assert not collect_warnings(check.dataset).messages
 
 
 @pytest.mark.parametrize(("no", "yes"), [("N", "Y"), ("Absent", "Present"), ("Non", "Oui")])
@@ -296,7 +296,7 @@ def test_no_real_table_is_stopped_or_told_to_recode(name):
     assert len(check.dataset.site_names) > 1
     assert check.first_scenario
     assert [text for text in collect_remarks(check) if "recode" in text] == []
-    of_run = collect_warnings(check.dataset)
+    of_run = collect_warnings(check.dataset).messages
     assert [text for text in of_run if "recode" in text or "another unit" in text] == []
 
 

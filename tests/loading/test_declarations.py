@@ -9,8 +9,9 @@ from tclearn.fl.data.patient_ids import ids_in_list
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
-from tclearn.loading.data import read_data, scenario_warnings, split_cohort
+from tclearn.loading.data import read_data, split_cohort
 from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data
+from tclearn.loading.data_review import scenario_warnings
 from tclearn.loading.scenario import parse
 from tests.support.old_rules import old_rules_allowed
 
@@ -173,7 +174,7 @@ def test_a_run_repeats_the_leaks_that_the_check_finds():
     found = {each.name: each.remarks for each in entries if each.remarks}
     assert found.keys() == {"stage", "size", "fluid"}
     repeated = {f"data: {name}: {text}" for name, texts in found.items() for text in texts}
-    assert set(scenario_warnings(chosen)) == repeated
+    assert set(scenario_warnings(chosen).messages) == repeated
 
 
 @pytest.mark.parametrize(("spelling", "name"), [("{}.0", "1"), ("00{}", "001")])

@@ -11,8 +11,9 @@ import pytest
 import tclearn
 from tclearn.fl.data import columns as column_reader
 from tclearn.fl.data.findings import STOP
-from tclearn.loading.data import read_data, scenario_warnings
+from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
+from tclearn.loading.data_review import scenario_warnings
 from tclearn.loading.scenario import parse
 from tests.support.program import called
 from tests.support.site_tables import model_of
@@ -302,7 +303,7 @@ def test_a_scenario_of_the_user_is_read_as_written_and_keeps_its_remarks():
     assert [name for name in columns if columns[name]["remarks"]] == ["bmi", "copy", "crea"]
 
     def list_warned(*settings):
-        warnings = scenario_warnings(parse(text, "mine", overrides=settings))
+        warnings = scenario_warnings(parse(text, "mine", overrides=settings)).messages
         return [warning.split(": ")[1] for warning in warnings]
 
     assert list_warned() == ["bmi", "copy", "crea"]

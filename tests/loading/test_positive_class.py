@@ -34,7 +34,7 @@ def test_the_positive_class_is_the_second_and_keeps_its_rows(tmp_path, names, lo
     dataset = read_data(load(write_starter(tmp_path, frame)).data)
     assert dataset.class_names == names
     assert np.take(names, dataset.labels).tolist() == frame.outcome.tolist()
-    assert not list(collect_warnings(dataset))
+    assert not collect_warnings(dataset).messages
 
 
 @pytest.mark.parametrize(

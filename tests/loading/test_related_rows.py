@@ -7,8 +7,9 @@ import pytest
 from tclearn.fl.data.advice.endpoint_names import describes_event
 from tclearn.fl.data.advice.intervals import INTERVALS
 from tclearn.fl.errors import DataError
-from tclearn.loading.data import read_data, scenario_warnings
+from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
+from tclearn.loading.data_review import scenario_warnings
 from tclearn.loading.scenario import parse
 
 
@@ -63,7 +64,7 @@ def test_a_written_scenario_is_warned_of_intervals():
     intervals(recurs=True).to_csv("t.csv", index=False)
     data = "{source: t.csv, targets: [time, event], columns: {drop: [a, id]}}"
     scenario = parse(f"scenario: s\ntask: survival\ndata: {data}", "s")
-    assert f"data: {INTERVALS}" in scenario_warnings(scenario)
+    assert f"data: {INTERVALS}" in scenario_warnings(scenario).messages
 
 
 def test_late_entry_two_eyes_and_repeated_outcomes_are_no_intervals():

@@ -5,8 +5,9 @@ import pytest
 
 import tclearn
 from tclearn.fl.models.model import from_bytes
-from tclearn.loading.data import scenario_warnings, split_cohort
+from tclearn.loading.data import split_cohort
 from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data
+from tclearn.loading.data_review import scenario_warnings
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.summary_parts.public_rows import describe_public_rows
@@ -77,7 +78,7 @@ def test_the_hospitals_rows_give_the_categories_scales_and_intercepts(frame, sta
     assert scale_of(cohort, "flag") == pytest.approx([rows.flag.mean(), rows.flag.std(ddof=0)])
     assert sum(name.startswith("diagnosis=") for name in cohort.feature_names) == 20
     assert scale_of(cohort, "diagnosis=SECRET0")[1] == scenario.data.prepare.category_deviation
-    assert not scenario_warnings(scenario)
+    assert not scenario_warnings(scenario).messages
 
 
 @pytest.mark.parametrize(("case_count", "deviation"), [(60, 0.6), (250, 0.4), (1200, 0.2)])
@@ -134,12 +135,12 @@ def test_a_run_says_whether_the_hospitals_share_sums(tmp_path, starter, settings
 @pytest.mark.parametrize("setting", [PRIVACY, "data.prepare.fit=global"])
 def test_lost_categories_get_a_warning_that_names_only_their_column(starter, setting):
     scenario = add(starter, setting)
-    (warning,) = scenario_warnings(scenario)
+    (warning,) = scenario_warnings(scenario).messages
     assert warning.startswith("data: diagnosis:")
     assert "SECRET" not in warning
     assert ("federated" in warning) == (setting != PRIVACY)
     assert warning.removeprefix("data: ") in inspect_scenario_data(scenario).dictionary.remarks
-    assert not scenario_warnings(add(starter, setting, "data.global_fraction=30 %"))
+    assert not scenario_warnings(add(starter, setting, "data.global_fraction=30 %")).messages
 
 
 def test_a_study_warns_of_lost_categories_too(starter):

@@ -89,13 +89,18 @@ def declare_findings(
 
 def list_declarations(findings: Iterable[Finding], given: TableSpec) -> Iterator[Declared]:
     """Yield the declarations that do not contradict the user's."""
-    kept = {*given.categories, *given.limits, *given.units, *given.dates}
+    kept = list_kept_features(given)
     for finding in findings:
         effect = finding.effect
         if not isinstance(effect, Declaration) or (effect.key == "patient" and given.patient):
             continue
         if effect.key not in ("patient", "columns.drop") or finding.name not in kept:
             yield finding.name, effect
+
+
+def list_kept_features(given: TableSpec) -> set[str]:
+    """Return the columns that the user's own rules describe as features."""
+    return {*given.categories, *given.limits, *given.units, *given.dates}
 
 
 def _stop_if_refused(finding: Finding, refusals: dict[Declared, str]) -> Finding:
@@ -158,7 +163,7 @@ def explain_declarations(declarations: Iterable[Declared]) -> Iterator[tuple[str
     for declaration, names in columns.items():
         codes = ", ".join(declaration.values)
         action, undoing = {
-            "patient": ("identifies the patients", "remove it from patient"),
+            "patient": ("identifies the patients", "move it from patient to confirmed"),
             "missing.where": (
                 f"is missing where it is {codes}",
                 f"remove {codes} from missing.where",

@@ -3,9 +3,9 @@
 import os
 import re
 import signal
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
@@ -17,7 +17,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.source import UNNAMED, Kind, Source, is_named, read_python_source
 from tclearn.formatting.shell import command_line, quote_word
-from tclearn.loading.data import scenario_warnings
+from tclearn.loading.data_review import review_data
 from tclearn.loading.scenario import announce_notes, scenario_from
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.engines.choice import EngineChoice
@@ -78,12 +78,10 @@ def run_from_source(
             )
         overrides = with_seed(to_cli_settings(settings, folder), seed)
         with _discarding_unused_frame(folder, data):
-            scenario, notes, frame_warnings = _load_scenario(
-                document, overrides, data, roles, folder
-            )
+            warn = cache(write_stderr)  # the review of a frame repeats some warnings
+            scenario, notes = _load_scenario(document, overrides, data, roles, folder, warn)
             with document.locating():
-                for warning in dict.fromkeys((*scenario_warnings(scenario), *frame_warnings)):
-                    write_stderr(warning)
+                notes += review_data([scenario], warn)
             repeat = None
             if data is None and is_named(source):
                 repeat = command_line(
@@ -146,6 +144,7 @@ def run_study_from_source(
     ):
         document = read_python_source(source, "study", folder)
         overrides = to_cli_settings(settings, folder)
+        warn = cache(write_stderr)
         if data is None:
             _warn_of_unused_roles(roles)
             planned = plan_document(document, with_seed(overrides, seed))
@@ -153,13 +152,15 @@ def run_study_from_source(
             from .study_frame import plan_on_frame
 
             with _discarding_unused_frame(folder, data):
-                planned = plan_on_frame(document, with_seed(overrides, seed), data, roles, folder)
+                planned = plan_on_frame(
+                    document, with_seed(overrides, seed), data, roles, folder, warn
+                )
         if data is None and is_named(source):
             repeat = study_command(str(source), overrides, seed, **options)
         else:
             repeat = study_command(str(folder / STUDY_FILE), (), None, **options)
         for note in planned.notes:
-            write_stderr(note)
+            warn(note)
         try:
             with listener.stopping("stopping; finished work is saved") as stop:
                 results = run_study(
@@ -174,6 +175,7 @@ def run_study_from_source(
                     stopped=stop.asked,
                     repeat=repeat,
                     on_result=None if on_result is None else listener.tell,
+                    warn=warn,
                 )
         except StudyInterruptedError:
             write_stderr(f"to resume, call study() again with out={str(folder)!r}")
@@ -210,14 +212,12 @@ def measure_tolerance_of_source(
     with heartbeat(Status()) as status, place as folder:
         document = read_python_source(source, "scenario", folder)
         overrides = with_seed(to_cli_settings(settings, folder), seed)
+        warn = cache(write_stderr)
         with _discarding_unused_frame(folder, data):
-            scenario, notes, frame_warnings = _load_scenario(
-                document, overrides, data, roles, folder
-            )
-        for warning in frame_warnings:
-            write_stderr(warning)
+            scenario, notes = _load_scenario(document, overrides, data, roles, folder, warn)
         try:
             with (
+                document.locating(),
                 stop_on_signal(_STOPPING) as stop,
                 measure_tolerance(
                     scenario,
@@ -233,6 +233,7 @@ def measure_tolerance_of_source(
                     progress=ThresholdStatus(status),
                     stopped=stop.asked,
                     advise=_advise_resuming_threshold,
+                    warn=warn,
                 ) as unwritten,
             ):
                 result = present_tolerance(unwritten)
@@ -253,12 +254,13 @@ def _load_scenario(
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
     folder: Path,
-) -> tuple[Scenario, tuple[str, ...], list[str]]:
-    """Return the scenario, the notes already printed about it, and warnings about the frame."""
+    warn: Callable[[str], None],
+) -> tuple[Scenario, tuple[str, ...]]:
+    """Return the scenario and the notes already printed about it; warn about the frame."""
     if data is None:
         _warn_of_unused_roles(roles)
         scenario = scenario_from(document, settings)
-        return scenario, announce_notes(document, scenario, write_stderr), []
+        return scenario, announce_notes(document, scenario, write_stderr)
 
     from tclearn.loading.frame_check import review_frame
     from tclearn.simulation.runs.writing.dataframe_input import use_frame
@@ -267,7 +269,9 @@ def _load_scenario(
     notes = announce_notes(document, scenario, write_stderr)
     with document.locating():
         scenario, frame_warnings = review_frame(scenario)
-    return scenario, notes, frame_warnings
+    for warning in frame_warnings:
+        warn(warning)
+    return scenario, notes
 
 
 @contextmanager

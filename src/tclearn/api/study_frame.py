@@ -1,6 +1,6 @@
 """Plans a study on a caller's data frame instead of the study's own data."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
@@ -12,7 +12,6 @@ from tclearn.config.overrides.changes import split_setting
 from tclearn.config.parsing.document import Document, find
 from tclearn.loading.frame_check import review_frame
 from tclearn.loading.scenario import complete_document
-from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.runs.writing.dataframe_input import use_frame
 from tclearn.studies.definition.axes import list_settings
 from tclearn.studies.definition.plan import StudyPlan, plan
@@ -26,6 +25,7 @@ def plan_on_frame(
     frame: DataFrame,
     roles: Mapping[str, str | None],
     place: Path,
+    warn: Callable[[str], None],
 ) -> StudyPlan:
     """Save a data frame next to the folder `place`, and plan a study whose cells all train on it.
 
@@ -52,7 +52,7 @@ def plan_on_frame(
     first = study_plan.families[0].task.scenario
     reviewed, frame_warnings = review_frame(first)
     for warning in frame_warnings:
-        write_stderr(warning)
+        warn(warning)
     if reviewed.data.test == first.data.test:
         return study_plan
     tree["data"]["test"] = {column: list(values) for column, values in reviewed.data.test.items()}

@@ -64,6 +64,13 @@ class Bar(Progress):
             self._last_line_s = monotonic()
         write(self.console, line)
 
+    def warn(self, warning: str) -> None:
+        """Print a warning, even if the bar is hidden."""
+        if self.disable:
+            write_stderr(warning)
+        else:
+            self.tell(f"tclearn: {warning}")
+
     def step(self, what: str, done: float = 0, total: float | None = None) -> None:
         """Show the description and progress of the current step, on a bar with a single task."""
         if self.task_ids:

@@ -12,18 +12,22 @@ from tclearn.fl.errors import DataError
 from tclearn.fl.readers.text import format_names
 
 from .data_check import inspect_scenario_data
+from .data_review import refuse_undeclared_patients
 from .table_spec import build_table_spec
 
 
 def review_frame(scenario: Scenario) -> tuple[Scenario, list[str]]:
     """Return the scenario with the frame's own test fold applied, and warnings about its data.
 
-    Other guesses only cause a warning, so that the caller decides what the model's inputs are.
+    Other guesses only cause a warning or an error, so that the caller decides what the model's
+    inputs are.
 
     Raises:
         DataError: The data cannot be read.
+        DataMismatchError: The rows of a patient would be split.
     """
     data = scenario.data
+    refuse_undeclared_patients(data, is_frame=True)
     remarks = []
     if inferred := _infer(data):
         chooses_test_set = bool({"test", "test_fraction_ppm"} & data.model_fields_set)

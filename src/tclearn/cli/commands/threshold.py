@@ -110,6 +110,7 @@ def threshold(
     with (
         stop_on_signal("stopping; finished results are saved") as stop,
         progress_bar(hidden=quiet) as bar,
+        document.locating(),
     ):
         try:
             with measure_tolerance(
@@ -126,6 +127,7 @@ def threshold(
                 progress=ThresholdProgress(bar),
                 stopped=stop.asked,
                 advise=advise,
+                warn=bar.warn,
             ) as result:
                 files = write_tolerance(result)
         except StudyInterruptedError as advice:

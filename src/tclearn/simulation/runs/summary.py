@@ -138,7 +138,8 @@ class Summary:
     repeat: Annotated[str | None, DependsOn.PROCESS] = None
     """The command that reproduces the run."""
     notes: Annotated[tuple[str, ...] | None, DependsOn.PROCESS] = None
-    """Notes on the settings that had no effect, were not checked or were dropped."""
+    """Notes on settings that had no effect, were not checked or were dropped, and on columns of
+    the data that may spoil the result."""
     replicas: Annotated[Mapping[str, ReplicaEnd] | None, DependsOn.BLOCKS] = None
     """Where each replica ends, by its folder."""
     reason: Annotated[str | None, DependsOn.BLOCKS | DependsOn.WORDING] = None

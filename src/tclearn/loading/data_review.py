@@ -1,0 +1,99 @@
+"""Reviews the user's files before new training starts: in a run, a study or a threshold.
+
+Opening, auditing and resuming stored results never come here, so a new refusal cannot break them.
+"""
+
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+
+from tclearn.config.errors import DataMismatchError
+from tclearn.config.scenario import Scenario
+from tclearn.config.schema.data_section import DataSection
+from tclearn.fl.data.advice.column_warnings import DataWarnings, collect_warnings
+from tclearn.fl.errors import DataError
+from tclearn.fl.readers.suffixes import TABLE_SUFFIXES, suffix_of
+from tclearn.fl.tasks import CLASSIFICATION, TASKS
+
+from .data import account_for_rows, read_data, remark_on_lost_categories
+from .data_digest import describe_reading
+from .site_files import read_site_tables
+from .table_spec import build_table_spec
+
+
+def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> tuple[str, ...]:
+    """Pass each warning on the data to `warn` once, and return the notes that results store.
+
+    Of the scenarios that read the same data in the same way, only the first is reviewed.
+
+    Raises:
+        DataError: The data cannot be read.
+        DataMismatchError: The rows of a patient would be split, or do not fit the scenario.
+    """
+    distinct: dict[tuple[str, str], Scenario] = {}
+    for scenario in scenarios:
+        distinct.setdefault((describe_reading(scenario.data), scenario.task), scenario)
+    found = []
+    for scenario in distinct.values():
+        refuse_undeclared_patients(scenario.data)
+        found.append(scenario_warnings(scenario))
+    for message in dict.fromkeys(message for warnings in found for message in warnings.messages):
+        warn(message)
+    return tuple(dict.fromkeys(note for warnings in found for note in warnings.notes))
+
+
+def refuse_undeclared_patients(data: DataSection, *, is_frame: bool = False) -> None:
+    """Raise `DataMismatchError` if `data` omits the patients of a table with several rows each.
+
+    Args:
+        is_frame: Whether the table was a data frame. All of its text columns are declared as
+            categories, so that tells nothing about them.
+    """
+    is_table = any(suffix_of(path) in TABLE_SUFFIXES for path in data.files.values())
+    if not is_table or data.patient is not None:
+        return
+    from tclearn.fl.data.advice.declaring import list_kept_features  # Arrow loads here
+    from tclearn.fl.data.advice.patient_search import find_undeclared_patients
+
+    dataset, spec = read_data(data), build_table_spec(data)
+    table, _ = read_site_tables(data.files, spec)
+    kept = list_kept_features(spec).difference(spec.categories if is_frame else ())
+    found = find_undeclared_patients(dataset, table, spec, confirmed=data.confirmed, kept=kept)
+    if found is None:
+        return
+    name, reason = found
+    remedy = f"give patient={name!r}" if is_frame else f"set data.patient to {name!r}"
+    if name in spec.drop:
+        remedy += " instead of dropping it"
+    raise DataMismatchError(
+        ("data", "patient"),
+        f"{name!r} seems to identify patients, because {reason}. A model would be scored on "
+        f"patients that it was trained on; {remedy}, or list it under data.confirmed if it is no "
+        "patient's id",
+    )
+
+
+def data_warnings(data: DataSection, task: str = CLASSIFICATION.name) -> DataWarnings:
+    """Return what was skipped in the files of a scenario, names that may be misread, and leaks."""
+    if not data.files:
+        return DataWarnings()
+    dataset = read_data(data)
+    if task in TASKS:  # a warning runs no code
+        with suppress(DataError):  # the run reports it
+            dataset = dataset.with_task(TASKS[task])
+    messages, notes = collect_warnings(dataset, data.label_column, data.confirmed)
+    return DataWarnings(_name_section(messages), _name_section(notes))
+
+
+def scenario_warnings(scenario: Scenario) -> DataWarnings:
+    """Return `data_warnings`, and the remarks on how a run uses the rows of the user's files."""
+    if not scenario.data.files:
+        return DataWarnings()
+    messages, notes = data_warnings(scenario.data, scenario.task)
+    dataset = read_data(scenario.data)
+    _, remarks = account_for_rows(scenario, dataset)
+    remarks += tuple(remark_on_lost_categories(scenario, dataset))
+    return DataWarnings((*messages, *_name_section(remarks)), notes)
+
+
+def _name_section(texts: Iterable[str]) -> tuple[str, ...]:
+    return tuple(f"data: {text}" for text in texts)

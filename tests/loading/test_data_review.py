@@ -1,0 +1,143 @@
+"""Before new training starts, split patients are refused, and warnings are told and stored."""
+
+import json
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+import tclearn
+from tclearn.config.errors import DataMismatchError
+from tclearn.loading import data_review
+from tclearn.loading.data_check import inspect_data_file
+from tclearn.loading.scenario import parse
+from tests.support.program import called
+
+pytestmark = pytest.mark.slow
+
+COUNT = 600
+WHO = np.repeat(np.arange(120), 5)
+ROWS = np.arange(COUNT)
+TEXT_IDS = [f"P{number}" for number in WHO]
+SMALL = "hospitals: 4\nrounds: 1\nsignature: Ed25519\ntraining: {baselines: none}\n"
+COMMANDS = [("run", "s.yaml"), ("study", "study.yaml"), ("threshold", "s.yaml", "--quick")]
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def table(whose=ROWS, **columns):
+    rng = np.random.default_rng(0)
+    traits = {"age": rng.integers(30, 90, COUNT), "y": rng.integers(0, 2, COUNT)}
+    pulse = rng.normal(80, 9, COUNT).round()
+    return pd.DataFrame({name: cells[whose] for name, cells in traits.items()}).assign(
+        pulse=pulse, **columns
+    )
+
+
+def describe(group):
+    """Two columns that describe the group of each row."""
+    beds, income = np.random.default_rng(1).integers(10, 900, (2, COUNT))
+    return {"beds": beds[group], "income": income[group]}
+
+
+def save(frame, keys=""):
+    frame.to_csv("t.csv", index=False)
+    text = f"scenario: s\n{SMALL}data: {{source: t.csv, label: y, {keys}}}\n"
+    Path("s.yaml").write_text(text)
+    Path("study.yaml").write_text(
+        "study: s\nbase: s.yaml\nreplications: 2\nquestion: {of: final_score}\n"
+        "sweep: {data.test_fraction: [10 %, 20 %]}\n"
+    )
+    return parse(text, "s.yaml")
+
+
+def review(scenario):
+    return data_review.review_data([scenario], lambda _: None)
+
+
+@pytest.mark.parametrize(
+    ("frame", "name", "keys"),
+    [
+        (table(mrn=WHO), "mrn", ""),
+        (table(mrn=ROWS % 4 + 4 * (ROWS // 150)), "mrn", ""),
+        (table(mrn=TEXT_IDS), "mrn", "columns: {drop: [mrn]}, "),
+        (table(mrn=["", *TEXT_IDS[1:]]), "mrn", "columns: {drop: [mrn]}, "),
+        (table(mrn=TEXT_IDS), "mrn", "columns: {categories: [mrn]}, "),
+        (table(WHO, k=WHO), "k", ""),
+        (table(WHO, k=TEXT_IDS), "k", "columns: {drop: [k]}, "),
+    ],
+)
+def test_undeclared_patients_are_refused_until_the_user_decides(frame, name, keys):
+    with pytest.raises(DataMismatchError, match=repr(name)):
+        review(save(frame, keys))
+    review(save(frame, f"{keys}confirmed: [{name}]"))
+    review(save(frame, f'patient: {name}, missing: {{values: [""]}}'))
+    generated = parse(inspect_data_file("t.csv", ["data.label=y"]).first_scenario, "s.yaml")
+    assert generated.data.patient == name
+
+
+@pytest.mark.parametrize(
+    ("frame", "keys"),
+    [
+        (table(), ""),
+        (table(mrn=ROWS), ""),
+        (table(mrn=ROWS.clip(3)), ""),
+        (table(case=ROWS % 2, subject=ROWS % 7), ""),
+        (table(hospital_id=WHO, **describe(WHO)), ""),
+        (table(site=WHO // 4, doctor_id=WHO), "columns: {drop: [site, doctor_id]}"),
+        (table(district=WHO, **describe(WHO)), "columns: {categories: [district]}"),
+        (table(drug=ROWS % 25, **describe(ROWS % 25)), ""),
+        (table(site=ROWS // 150, id=ROWS % 150), "site: site, columns: {drop: [id]}"),
+    ],
+)
+def test_an_ordinary_table_is_not_refused(frame, keys):
+    review(save(frame, keys))
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_every_command_that_trains_stops_before_it_writes(command):
+    save(table(WHO, mrn=WHO))
+    status, _, said = called(*command, "--workers", "1", "--out", "out")
+    assert status == 2
+    assert "data.patient" in said
+    assert not Path("out").exists()
+    with pytest.raises(tclearn.ScenarioError, match="'mrn'"):
+        getattr(tclearn, command[0])(command[1], workers=1)
+    with pytest.raises(tclearn.ScenarioError, match="patient='k'"):
+        getattr(tclearn, command[0])(command[1], data=table(WHO, k=TEXT_IDS), label="y", workers=1)
+    assert {path.name for path in Path().iterdir()} == {"t.csv", "s.yaml", "study.yaml"}
+
+
+def test_a_stored_run_with_split_patients_is_still_audited_and_resumed(monkeypatch):
+    save(table(WHO, mrn=WHO))
+    with monkeypatch.context() as earlier:
+        earlier.setattr(data_review, "refuse_undeclared_patients", lambda _: None)
+        assert called("run", "s.yaml", "--out", "out")[0] == 0
+    assert called("audit", "out", "--level", "L5")[0] == 0
+    assert called("run", "s.yaml", "--out", "out", "--resume")[0] == 0
+
+
+def test_a_run_stores_its_findings_without_cells():
+    frame = table(ward=np.where(ROWS % 2, "Oncology", "oncology"))
+    save(frame.assign(later=frame.y), "columns: {categories: [ward]}")
+    run = tclearn.run("s.yaml", "out")
+    assert [note.split("'")[1] for note in run.facts.notes] == ["ward", "later"]
+    assert "ncology" not in Path("out/run.json").read_text()
+    assert called("report", "out", "--out", "report.html")[0] == 0
+    assert "it alone gives the outcome" in Path("report.html").read_text("utf-8")
+    assert called("audit", "out", "--level", "L5")[0] == 0
+    assert called("share", "out", "--out", "copy")[0] == 0
+    assert "notes" not in json.loads(Path("copy/run.json").read_text())
+
+
+def test_a_study_warns_once_for_all_cells(capfd):
+    frame = table()
+    save(frame.assign(later=frame.y))
+    status, _, said = called("study", "study.yaml", "--workers", "1", "--out", "out")
+    assert (status, said.count("later: alone predicts")) == (0, 1)
+    tclearn.study("study.yaml", data=pd.read_csv("t.csv"), label="y", workers=1)
+    assert capfd.readouterr().err.count("later: alone predicts") == 1
