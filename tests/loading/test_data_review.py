@@ -141,3 +141,18 @@ def test_a_study_warns_once_for_all_cells(capfd):
     assert (status, said.count("later: alone predicts")) == (0, 1)
     tclearn.study("study.yaml", data=pd.read_csv("t.csv"), label="y", workers=1)
     assert capfd.readouterr().err.count("later: alone predicts") == 1
+
+
+def test_a_study_stores_its_findings_as_text_and_keeps_them_when_resumed():
+    frame = table(ward=np.where(ROWS % 2, "Oncology", "oncology"))
+    save(frame.assign(**{"<later>": frame.y}), "columns: {categories: [ward]}")
+    notes = tclearn.study("study.yaml", "out", workers=1).facts.notes
+    assert [note.split("'")[1] for note in notes if note.startswith("data:")] == ["ward", "<later>"]
+    stored = Path("out/results.json").read_text()
+    assert "ncology" not in stored
+    assert called("study", "study.yaml", "--workers", "1", "--out", "out", "--resume")[0] == 0
+    assert Path("out/results.json").read_text() == stored
+    assert called("report", "out", "--out", "report.html")[0] == 0
+    page = Path("report.html").read_text("utf-8")
+    assert "&lt;later&gt;" in page
+    assert "<later>" not in page

@@ -1,6 +1,7 @@
 """Reviews the user's files before new training starts: in a run, a study or a threshold.
 
-Opening, auditing and resuming stored results never come here, so a new refusal cannot break them.
+Opening and auditing stored results never come here, nor does resuming a run. A study or threshold
+resumes only under the version that has reviewed it. So a new refusal breaks no stored result.
 """
 
 from collections.abc import Callable, Iterable
