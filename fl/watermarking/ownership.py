@@ -5,13 +5,16 @@ Source: Uchida, Nagai, Sakazawa and Satoh, "Embedding watermarks into deep neura
 the signs of secret projections of the weights. Reading a mark needs the key and no original.
 """
 
-from dataclasses import dataclass
+import math
+import sys
+from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
 import torch
+from scipy.optimize import linear_sum_assignment
 from scipy.special import bdtr
-from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy
+from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy, normalize
 
 from ..data import Samples
 from ..errors import SpecError
@@ -90,6 +93,25 @@ def extract(weights: Weights, key: bytes, bit_count: int = BIT_COUNT) -> OwnerMa
     projections, bits = _secret(key, layer.numel(), bit_count)
     errors = int((torch.sign(projections @ layer.flatten()) != bits).sum())
     return OwnerMark(bit_count, errors, float(bdtr(errors, bit_count, 0.5)))
+
+
+def extract_in_any_order(weights: Weights, key: bytes, bit_count: int = BIT_COUNT) -> OwnerMark:
+    """Read a mark with the units of its layer at one scale, in the order that fits the key best.
+
+    The p-value counts every order, so this finds only long marks in few units. Those are the marks
+    that change the units too much for them to be recognised by the unmarked model.
+
+    Raises:
+        SpecError: The layer is too small for this many bits.
+    """
+    layer = marked_layer(weights, bit_count)
+    units = normalize(weights[layer].reshape(len(weights[layer]), -1)).nan_to_num(0)
+    projections, bits = _secret(key, units.numel(), bit_count)
+    fit = (bits @ projections).view_as(units) @ units.t()
+    _, order = linear_sum_assignment(fit.numpy(), maximize=True)
+    mark = extract({layer: units[order]}, key, bit_count)
+    log_p = math.log(max(mark.p_value, sys.float_info.min)) + math.lgamma(len(units) + 1)
+    return replace(mark, p_value=math.exp(min(log_p, 0)))
 
 
 def marked_layer(weights: Weights, bit_count: int) -> str:

@@ -9,6 +9,8 @@ import pytest
 
 from tclearn.analysis.watermarking.keys import read_bit_counts, read_key
 from tclearn.fl.models.model import from_bytes, initial_weights, read_model_spec, to_bytes
+from tclearn.fl.watermarking import ownership
+from tclearn.fl.watermarking.signs import ALPHA
 from tests.support.program import called, one_object
 from tests.support.recorded import recorded
 
@@ -61,11 +63,12 @@ def test_of_two_owners_the_one_who_registered_first_is_right(own: Path) -> None:
     assert untouched[0] == 1
 
 
-def test_the_original_reveals_a_permuted_mark_and_puts_none_into_other_models(own: Path) -> None:
+@pytest.mark.parametrize("bits", ["64", "256"])
+def test_the_original_reveals_a_permuted_mark_and_puts_none_into_other_models(own, bits) -> None:
     model, marked, suspect = own / "model.safetensors", own / "marked", own / "suspect"
     key = ("--key", own / "key")
-    (own / "key").write_text("ab" * 32 + "\nbits 64\n")
-    words = ("--run", own / "run", "--owner", "hospital-1", "--bits", "64", "--out", marked)
+    (own / "key").write_text("ab" * 32 + f"\nbits {bits}\n")
+    words = ("--run", own / "run", "--owner", "hospital-1", "--bits", bits, "--out", marked)
     assert called("watermark", "embed", model, *key, *words)[0] == 0
     spec = read_model_spec(marked.read_bytes())
 
@@ -78,9 +81,21 @@ def test_the_original_reveals_a_permuted_mark_and_puts_none_into_other_models(ow
         permuted[name] = permuted[name].flip(axis)
     assert extract(permuted) == 1
     assert extract(permuted, "--original", model) == 0
+    said = called("watermark", "extract", suspect, *key, "--original", model, "--json")[1]
+    assert json.loads(said)["marks"][0]["errors"] == 0
     for unrelated in (initial_weights(spec, seed) for seed in range(100, 105)):
         assert extract(unrelated, "--original", model) == 1
         assert extract(unrelated, "--original", marked) == 2
+
+
+def test_an_original_that_resembles_a_mark_by_chance_is_accepted(place, tmp_path) -> None:
+    model = place / "model.safetensors"
+    weights = from_bytes(read_model_spec(model.read_bytes()), model.read_bytes())
+    keys = (number.to_bytes(32) for number in range(100_000))
+    key = next(key for key in keys if ownership.extract(weights, key, 64).p_value < ALPHA)
+    (tmp_path / "key").write_text(f"{key.hex()}\nbits 64\n")
+    words = ("--key", tmp_path / "key", "--original", model)
+    assert called("watermark", "extract", model, *words)[0] != 2
 
 
 def test_a_key_that_another_command_has_just_made_is_kept(tmp_path, monkeypatch) -> None:
