@@ -107,6 +107,12 @@ def test_a_key_that_another_command_has_just_made_is_kept(tmp_path, monkeypatch)
     assert read_key(tmp_path / "key", make=True).hex() == "ab" * 32
 
 
+def test_a_key_that_another_command_is_still_writing_is_awaited(tmp_path, monkeypatch) -> None:
+    (tmp_path / "key").touch()
+    monkeypatch.setattr("time.sleep", lambda _: (tmp_path / "key").write_text("ab" * 32))
+    assert read_key(tmp_path / "key", make=True).hex() == "ab" * 32
+
+
 def test_a_card_may_be_in_url_safe_base64(own: Path) -> None:
     (card,) = (each for each in own.glob("model.*") if each.suffix != ".safetensors")
     envelope = json.loads(card.read_bytes())

@@ -5,6 +5,7 @@ The first line is the key. A line such as ``bits 64`` notes the length of a mark
 
 import re
 import secrets
+import time
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -19,6 +20,8 @@ from .errors import MarkError
 DEFAULT_BITS: Final = 256
 """The watermark length in bits if the key file records none."""
 _SIZE_MAX: Final = 4096
+_WAITS_MAX: Final = 40
+_WAIT_S: Final = 0.05
 _BITS_LINE: Final = re.compile(r"^bits (\d{1,6})\r?$", re.MULTILINE)
 
 
@@ -38,6 +41,10 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
             path.parent.mkdir(parents=True, exist_ok=True)
             with suppress(FileExistsError):  # another command has just made it, and uses it
                 create_file(path, secrets.token_hex(KEY_SIZE).encode() + b"\n", mode=0o600)
+        for _ in range(_WAITS_MAX):
+            if _read_text(path):
+                break
+            time.sleep(_WAIT_S)  # another command has claimed the name, and is still writing
         text = _BITS_LINE.sub("", _read_text(path))
     except OSError as error:
         raise MarkError(f"cannot read the key {path}: {error.strerror}") from None
