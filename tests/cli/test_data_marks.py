@@ -57,7 +57,9 @@ def test_ids_zeros_and_if_possible_whole_numbers_stay_as_they_are(tmp_path, step
     rng, count = np.random.default_rng(0), 300
     columns = {
         "mrn": rng.integers(1000, 1100, count),
-        "hadm_id": rng.permutation(count) + 1,
+        "hadm_id": rng.integers(1, 10**5, count),
+        "rownames": rng.permutation(count) + 1,
+        "facility": rng.integers(1, 200, count),
         "year": rng.integers(1930, 2000, count),
         "dose": np.maximum(rng.integers(-100, 500, count), 0) * step,
         "crp": rng.integers(1, 500, count) * step,
