@@ -1,11 +1,13 @@
 """Exports and watermarks follow the members, keys, recalls and withdrawals of the chain's end."""
 
 import pytest
+import torch
 
 import tclearn as api
 from tclearn.analysis.watermarking import models
 from tclearn.analysis.watermarking.signers import Signer
 from tclearn.fl.data import samples_digest
+from tclearn.fl.models.model import as_tensors, logits
 from tclearn.ledger.format.notice import MembershipNotice
 from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.runs.reading.history import entries
@@ -129,10 +131,19 @@ def test_a_watermark_trains_on_the_rows_that_the_ledger_says_remain(tmp_path, mo
     assert (refused.returncode, "were withdrawn" in refused.stderr) == (2, True)
 
 
-def test_a_watermark_of_a_private_model_depends_on_no_hospitals_rows(tmp_path):
+def test_a_watermark_of_a_private_model_depends_on_no_hospitals_rows(tmp_path, monkeypatch):
+    keeps_answers, embed = [], models.embed
+
+    def watch(spec, weights, samples, *more):
+        features, labels = as_tensors(spec, samples)
+        keeps_answers.append(torch.equal(logits(weights, features).argmax(1), labels))
+        return embed(spec, weights, samples, *more)
+
+    monkeypatch.setattr(models, "embed", watch)
     settings = "rounds=1", "training.scheme=fedavg", "privacy={level: record, epsilon: 3}"
     call = make_run(tmp_path, settings=[*settings, "training.batch_size=all"])
     call("export-model run")
     for owner in ("hospital-1", "hospital-2"):
         result(call(f"{EMBED} {owner} --out {owner} --json"))
     assert (tmp_path / "hospital-1").read_bytes() == (tmp_path / "hospital-2").read_bytes()
+    assert keeps_answers == [True, True]
