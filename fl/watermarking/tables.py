@@ -8,7 +8,7 @@ By default, measurements are shifted by 0.05 standard deviations. Columns with f
 distinct numbers stay unchanged, and so do codes such as 999.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 import numpy as np
@@ -23,7 +23,14 @@ STRENGTH: Final = 0.05
 VALUES_MIN: Final = 20
 """A column with fewer distinct values is not a measurement, and is not changed."""
 
+_NEAR: Final = 0.5
+"""How far a cell may lie from that of the row with the same id, in standard deviations."""
+_NEAR_SHARE_MIN: Final = 0.95
+"""The share of rows that must be so near; otherwise the ids were changed, and match nothing."""
+
 _PURPOSE: Final = "table-mark"
+
+Rows = NDArray[np.intp]
 
 
 def measured_columns(values: Floats) -> NDArray[np.bool_]:
@@ -81,11 +88,24 @@ def trace_table(
         np.nan_to_num((table / scale)[:, is_marked]) for table in (original, suspect)
     )
     _, rows = cKDTree(original_scaled).query(suspect_scaled)
+    # With few measurements, a shifted row often lies nearer to another row than to its own.
+    for found, own in _match_ids(original, suspect):
+        is_near = np.abs(suspect_scaled[found] - original_scaled[own]).max(axis=1) < _NEAR
+        if is_near.sum() >= _NEAR_SHARE_MIN * len(suspect):
+            rows[found[is_near]] = own[is_near]
     differences = np.zeros(original.shape)
     differences[np.ix_(rows, is_marked)] = 0
     np.add.at(differences, rows, np.nan_to_num((suspect - original[rows]) / scale) * is_marked)
     values = np.clip(differences, -STRENGTH, STRENGTH).ravel()
     return tuple(match(name, values, key, _PURPOSE, len(destinations)) for name in destinations)
+
+
+def _match_ids(original: Floats, suspect: Floats) -> Iterator[tuple[Rows, Rows]]:
+    """For each column of distinct whole numbers, the suspect's and the original's equal rows."""
+    for ids, leaked in zip(original.T, suspect.T, strict=True):
+        if (ids == np.floor(ids)).all() and len(np.unique(ids)) == len(ids):
+            _, found, own = np.intersect1d(leaked, ids, return_indices=True)
+            yield found, own
 
 
 def _scale(values: Floats) -> Floats:

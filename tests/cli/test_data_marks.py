@@ -77,6 +77,17 @@ def test_ids_zeros_and_if_possible_whole_numbers_stay_as_they_are(tmp_path, step
     assert called("data", "trace", tmp_path / "x-a.csv", *key, "--original", file)[0] == 0
 
 
+def test_a_table_with_one_measurement_is_traced_by_its_row_numbers(tmp_path):
+    days = np.random.default_rng(0).geometric(0.1, 1000)
+    file, key = tmp_path / "x.csv", ("--key", tmp_path / "k", "--for", "a")
+    (tmp_path / "k").write_text("ab" * 32)
+    file.write_text("row,days\n" + "".join(f"{row},{day}\n" for row, day in enumerate(days)))
+    changed = json.loads(called("data", "mark", file, *key, "--json")[1])["changed"]
+    said = called("data", "trace", tmp_path / "x-a.csv", *key, "--original", file, "--json")[1]
+    # The z-score is about 0.75 times the root of the number of changes if all rows are matched.
+    assert json.loads(said)["copies"][0]["deviations"] > 0.65 * changed["days"] ** 0.5
+
+
 def test_a_detached_seal_names_the_line(place: Path) -> None:
     file = place / "clinic.csv"
     _, out, _ = called("data", "seal", file, "--key", place / "k", "--json")
