@@ -11,7 +11,7 @@ that the scenario or an axis has chosen.
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from tclearn.config.parsing.document import Document, find
+from tclearn.config.parsing.document import Document, at, find
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import AUTO, UNLIMITED
 from tclearn.config.user_code.plugin_refs import is_plugin
@@ -80,4 +80,5 @@ def turn_off(document: Document, followers: Iterable[Follower]) -> None:
     for follower in followers:
         if follower.is_left_open(document):
             section, key = follower.path
-            document.tree.setdefault(section, {})[key] = follower.off
+            document.tree.setdefault(section, {})
+            at(document.tree, (section,))[key] = follower.off
