@@ -93,6 +93,13 @@ def test_only_imported_modules_and_libraries_count(write, tmp_path, file, text, 
     assert "far_lab" not in sys.modules
 
 
+@pytest.mark.parametrize("file", ["code/rule.py", "code/near.py", UNITS])
+def test_what_a_file_imports_only_as_a_script_does_not_count(write, tmp_path, file):
+    before = describe(tmp_path)
+    write(file, FILES[file] + '\nif __name__ == "__main__":\n    import far_lab.plots')
+    assert describe(tmp_path).keys() == before.keys()
+
+
 @pytest.mark.slow
 def test_a_module_is_found_where_the_code_itself_looks(write, tmp_path):
     insert = f"import sys\nsys.path.insert(0, {str(tmp_path / 'other')!r})\n"
@@ -112,6 +119,11 @@ def test_a_run_is_resumed_only_with_its_own_modules(write, tmp_path):
         resume(cut)
     assert read_files(cut) == files
     write("site-packages/far_library-1.dist-info/METADATA", "Name: far-library\nVersion: 1")
+    (tmp_path / UNITS).unlink()
+    forget_modules()
+    with allowed(), pytest.raises(StoreError, match=r"far_lab\.units.*PYTHONPATH"):
+        resume(cut)
+    write(UNITS, FILES[UNITS])
     with allowed():
         assert resume(cut).status == "finished"
 

@@ -58,7 +58,8 @@ def describe_dependencies(code: Iterable[str]) -> dict[str, str]:
         with suppress(OSError):  # the import fails too, or the module is in an archive
             content = file.read_bytes()
             described[name] = sha256(content).hex()
-            waiting.update(each.name for each in list_imports(content, spec.parent or ""))
+            imports = list_imports(content, spec.parent or "", as_script=False)
+            waiting.update(each.name for each in imports)
     return dict(sorted(described.items()))
 
 

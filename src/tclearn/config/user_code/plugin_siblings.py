@@ -79,7 +79,7 @@ def list_outside_imports(sources: Mapping[str, bytes]) -> set[str]:
     return {
         name
         for path, source in sources.items()
-        for name, is_relative in list_imports(source, _package_of(path))
+        for name, is_relative in list_imports(source, _package_of(path), as_script=False)
         if not is_relative
         and (name.partition(".")[0] not in in_folder or _means_installed(name, sources.get))
     }
@@ -136,12 +136,18 @@ def _lineage(module: str) -> Iterator[str]:
 
 
 @lru_cache(1024)
-def list_imports(source: bytes, package: str) -> tuple[Import, ...]:
-    """All modules that the import statements of a file may load."""
+def list_imports(source: bytes, package: str, *, as_script: bool = True) -> tuple[Import, ...]:
+    """All modules that the import statements of a file may load.
+
+    Args:
+        as_script: Whether to include those under `if __name__ == "__main__"`, which tclearn never
+            executes. Siblings include them, because the digests of stored runs do.
+    """
     try:
         tree = ast.parse(source)
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         return ()  # running the file reports it
+    tree.body = [node for node in tree.body if as_script or not _is_main_guard(node)]
     imports = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):
@@ -154,6 +160,12 @@ def list_imports(source: bytes, package: str) -> tuple[Import, ...]:
         is_relative = isinstance(node, ast.ImportFrom) and node.level > 0
         imports += [Import(package, is_relative) for name in names for package in _lineage(name)]
     return tuple(dict.fromkeys(imports))
+
+
+def _is_main_guard(node: ast.stmt) -> bool:
+    if not isinstance(node, ast.If) or node.orelse:
+        return False
+    return ast.unparse(node.test) == "__name__ == '__main__'"
 
 
 class SiblingImporter:

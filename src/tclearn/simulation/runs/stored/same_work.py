@@ -76,10 +76,16 @@ def check_dependencies(scenario: Scenario) -> None:
         lambda parts: dict(map(json.loads, parts)),
     )
     now = describe_dependencies(read_sources(str(file) for _, file in iter_files(scenario)))
-    if changed := find_changed(remember(form, lambda: ["dependencies"], lambda: now), now):
+    changed = find_changed(remember(form, lambda: ["dependencies"], lambda: now), now)
+    if found := [name for name in changed if name in now]:
         raise StoreError(
-            f"its code imports {printable(changed[0])}, which has changed since the run began; "
+            f"its code imports {printable(found[0])}, which has changed since the run began; "
             "restore that module, or start a new run"
+        )
+    if changed:
+        raise StoreError(
+            f"its code imports {printable(changed[0])}, which is no longer found; "
+            "install that module, or add its folder to PYTHONPATH"
         )
 
 
