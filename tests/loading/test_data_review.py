@@ -10,8 +10,9 @@ import pytest
 import tclearn
 from tclearn.config.errors import DataMismatchError
 from tclearn.loading import data_review
+from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
-from tclearn.loading.scenario import parse
+from tclearn.loading.scenario import load, parse
 from tests.support.program import called
 
 pytestmark = pytest.mark.slow
@@ -156,3 +157,27 @@ def test_a_study_stores_its_findings_as_text_and_keeps_them_when_resumed():
     page = Path("report.html").read_text("utf-8")
     assert "&lt;later&gt;" in page
     assert "<later>" not in page
+
+
+def test_a_confirmed_column_is_not_taken_for_ids_by_its_name(capfd):
+    frame = table(PAT=np.random.default_rng(2).integers(180, 300, COUNT))  # pulse arrival time
+    save(frame)
+    check = inspect_data_file("t.csv", ["data.label=y", "data.confirmed=[pat]"])
+    generated = parse(check.first_scenario, "s.yaml")
+    assert (generated.data.patient, generated.data.columns.drop) == (None, ())
+    review(generated)
+    tclearn.run("s.yaml", data=frame, label="y", settings={"data.confirmed": ["PAT"]})
+    assert "PAT" not in capfd.readouterr().err
+
+
+@pytest.mark.parametrize("levels", [["mrn"], ["mrn", "visit"]])
+def test_patients_in_the_index_of_a_frame_are_found_but_never_a_feature(levels):
+    save(table())
+    frame = table(WHO, mrn=TEXT_IDS, visit=ROWS % 5).set_index(levels)
+    with pytest.raises(tclearn.ScenarioError, match="patient='mrn'"):
+        tclearn.run("s.yaml", data=frame, label="y")
+    assert "patient='mrn'" in tclearn.check(frame, label="y").scenario
+    tclearn.run("s.yaml", "named", data=frame, label="y", patient="mrn")
+    tclearn.run("s.yaml", "confirmed", data=frame, label="y", settings={"data.confirmed": "mrn"})
+    for folder in ("named", "confirmed"):
+        assert "mrn" not in read_data(load(Path(folder, "scenario.yaml")).data).feature_names

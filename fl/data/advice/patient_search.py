@@ -3,7 +3,7 @@
 `data check` declares what it finds. A run never guesses, so it stops instead.
 """
 
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
 from typing import Final
@@ -48,8 +48,7 @@ def find_undeclared_patients(
         kept: The columns that the user has described as features, so only a name makes them ids.
     """
     roles = {*spec.outcomes, *spec.test, *spec.public, spec.site, spec.image, spec.mask}
-    answered = set(map(fold_text, confirmed))
-    names = [name for name in table.names if name not in roles and fold_text(name) not in answered]
+    names = [name for name in list_unconfirmed(table.names, confirmed) if name not in roles]
     # A dropped column need not declare its empty cells, which would make it unreadable as ids.
     gaps = {name: (*spec.missing_where.get(name, ()), "") for name in find_patient_columns(names)}
     lenient = replace(spec, missing_where={**spec.missing_where, **gaps})
@@ -67,6 +66,12 @@ def find_undeclared_patients(
         if is_open and isinstance(finding.effect, Declaration):
             return finding.name, finding.effect.reason
     return None
+
+
+def list_unconfirmed(names: Iterable[str], confirmed: Iterable[str]) -> list[str]:
+    """Return the columns that `data.confirmed` does not name, in any letter case."""
+    answered = set(map(fold_text, confirmed))
+    return [name for name in names if fold_text(name) not in answered]
 
 
 def find_patients_by_name(

@@ -56,7 +56,9 @@ def _infer(data: DataSection) -> InferredTable | None:
     declared = replace(build_table_spec(data), categories=())
     try:
         table = read_table(file, declared)
-        return infer_columns(table, file.stem, declared, only_label=not data.targets)
+        return infer_columns(
+            table, file.stem, declared, only_label=not data.targets, confirmed=data.confirmed
+        )
     except DataError:
         return None
 
