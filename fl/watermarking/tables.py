@@ -87,7 +87,7 @@ def trace_table(
     original_scaled, suspect_scaled = (
         np.nan_to_num((table / scale)[:, is_marked]) for table in (original, suspect)
     )
-    _, rows = cKDTree(original_scaled).query(suspect_scaled)
+    rows = np.asarray(cKDTree(original_scaled).query(suspect_scaled)[1])
     # With few measurements, a shifted row often lies nearer to another row than to its own.
     for found, own in _match_ids(original, suspect):
         is_near = np.abs(suspect_scaled[found] - original_scaled[own]).max(axis=1) < _NEAR

@@ -144,7 +144,7 @@ def list_searched_columns(
 
 
 def find_patients_by_values(
-    dataset: Dataset, columns: Mapping[str, Measurements], assigned: Container[str | None]
+    dataset: Dataset, columns: dict[str, Measurements], assigned: Container[str | None]
 ) -> Iterator[Finding]:
     """Look for a column of patient ids, unless a declared one already groups the rows."""
     if dataset.patients is not None and len(np.unique(dataset.patients)) < len(dataset):
