@@ -181,3 +181,23 @@ def test_patients_in_the_index_of_a_frame_are_found_but_never_a_feature(levels):
     tclearn.run("s.yaml", "confirmed", data=frame, label="y", settings={"data.confirmed": "mrn"})
     for folder in ("named", "confirmed"):
         assert "mrn" not in read_data(load(Path(folder, "scenario.yaml")).data).feature_names
+
+
+@pytest.mark.parametrize("confirmed", [[], ["mrn"]])
+def test_an_index_that_stops_no_run_is_not_stored_so_no_setting_makes_it_a_feature(confirmed):
+    save(table())
+    frame = table(mrn=WHO if confirmed else np.maximum(ROWS, 1)).set_index("mrn")
+    settings = {"data.confirmed": confirmed, "data": {"columns": {"drop": []}}}
+    tclearn.run("s.yaml", "out", data=frame, label="y", settings=settings)
+    assert list(pd.read_csv("out.csv")) == list(frame)
+
+
+def test_patients_are_found_in_the_index_that_grouping_leaves():
+    save(table())
+    frame = table(WHO, mrn=TEXT_IDS).set_index("mrn")
+    twice = frame.set_index(frame.index, append=True)
+    with pytest.raises(tclearn.ScenarioError, match="patient='mrn'"):
+        tclearn.run("s.yaml", data=twice, label="y")
+    two_headers = frame.set_axis(pd.MultiIndex.from_product([frame, ["max"]]), axis="columns")
+    with pytest.raises(tclearn.ScenarioError, match="patient='mrn'"):
+        tclearn.run("s.yaml", data=two_headers, label="('y', 'max')")
