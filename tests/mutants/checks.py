@@ -963,4 +963,23 @@ CHECKS = (
         "without node in self.members.nodes",
         "tests/ledger/test_membership.py::test_a_member_that_has_left_is_no_witness",
     ),
+    Check(
+        "ledger/audit/proofs:_advance: {value: collected for value, collected in "
+        "self._collected.items() if height <= collected.height + OPEN_SLOTS_MAX} "
+        "without height <= collected.height + OPEN_SLOTS_MAX",
+        "tests/simulation/coalition/test_search.py::"
+        "test_the_audit_forgets_a_collection_that_no_model_can_follow",
+    ),
+    Check(
+        "ledger/audit/witnesses:_is_other_continuation: [verdict for verdict in seal.verdicts if "
+        "verdict.node != owner] without verdict.node != owner",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_new_signatures_of_its_owner_alone_make_a_log_no_other_continuation",
+    ),
+    Check(
+        "ledger/audit/witnesses:_is_other_continuation: [vote for vote in seal.votes if "
+        "vote.node != owner] without vote.node != owner",
+        "tests/ledger/audit/test_witnesses.py::"
+        "test_new_signatures_of_its_owner_alone_make_a_log_no_other_continuation",
+    ),
 )

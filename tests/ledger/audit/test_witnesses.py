@@ -7,7 +7,9 @@ import pytest
 from tclearn.ledger.audit import Level, Resume
 from tclearn.ledger.audit.causes import list_causes
 from tclearn.ledger.audit.continuations import SIGNED_AGAIN
+from tclearn.ledger.audit.witnesses import _is_other_continuation
 from tclearn.ledger.codes import Cause
+from tclearn.ledger.format.seal import Seal
 from tclearn.ledger.storage.segments import WITNESS_STATE_FILE
 from tclearn.ledger.storage.sign_state import WitnessState
 from tests.corpus.attacks import (
@@ -191,3 +193,11 @@ def test_the_journals_of_silent_witnesses_confirm_a_log(scene):
     assert mentions(audit(scene.run).gaps, "h1 is not cosigned")
     note_cosigning(scene, [H2, H3, H4], scene.blocks)
     assert audit(scene.run).gaps == ()
+
+
+@pytest.mark.parametrize("kind", ["verdicts", "votes"])
+def test_new_signatures_of_its_owner_alone_make_a_log_no_other_continuation(scene, kind):
+    theirs = scene.blocks[1].seal
+    again = {each.node: replace(each, signature=b"again") for each in getattr(theirs, kind)}
+    assert not _is_other_continuation(Seal(**{kind: (again[H1],)}), theirs, H1)
+    assert _is_other_continuation(Seal(**{kind: (again[H1], again[H2])}), theirs, H1)
