@@ -32,6 +32,7 @@ from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.wire import restarts
 from tclearn.simulation.engine.directory import MemoryRun
+from tclearn.simulation.runs.measurements.wire_meter import make_wire_meter
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.runs.stored.walk import walk
 from tests.support import damage
@@ -277,18 +278,21 @@ SENT_NONCES = {
         "faults=[{kind: twin, hospital: 4}, {kind: poison, hospital: 4, attack: zeros}]"
     ],
     "dispute": [*MASKS, "faults=[{kind: miscount, hospital: 2}]"],
-    "catching up": ["faults=[{kind: crash, hospital: 4, at: 100 ms, recover: 3 s}]"],
+    "catching up": ["faults=[{kind: crash, hospital: 4, at: 100 ms, recover: 20 s}]"],
 }
 
 
 @pytest.mark.parametrize("name", SENT_NONCES)
 def test_nonces_change_no_time_and_no_traffic(name):
-    scenario = load("fedavg", [*SMALL, "training.baselines=none", *SENT_NONCES[name]])
-    plain, with_nonces = (
-        simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
-        for coalition in (bootstrap(scenario), launch_with_nonces(bootstrap(scenario)))
-    )
-    assert (plain.trace_digest, plain.stages) == (with_nonces.trace_digest, with_nonces.stages)
+    settings = "training.baselines=none", "protection.transport=hybrid", *SENT_NONCES[name]
+    scenario = load("fedavg", [*SMALL, *settings])
+
+    def measure(coalition):
+        meter = make_wire_meter(scenario, coalition)
+        outcome = simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None, meter)
+        return outcome.trace_digest, outcome.stages, meter.counted.sent
+
+    assert measure(bootstrap(scenario)) == measure(launch_with_nonces(bootstrap(scenario)))
 
 
 def test_witnesses_of_another_continuation_show_no_rewrite(tmp_path):

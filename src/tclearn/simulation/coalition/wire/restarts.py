@@ -89,26 +89,30 @@ def without_restart(block: Block) -> Block:
     return Block(block.core, replace(block.seal, restart=None))
 
 
-def count_sent_bytes(sent: tuple[bytes, tuple[bytes, ...]]) -> int:
-    """The size of a block's payload and its files on the wire."""
-    payload, files = sent
-    count_bytes: Callable[[bytes], int] = len
+def as_sent(payload: bytes, files: tuple[bytes, ...]) -> tuple[bytes, tuple[bytes, ...]]:
+    """A block's payload and its files as they count on the wire."""
     with suppress(Violation):  # a liar may send any bytes
         block, _ = decode_block(payload)
         if block.seal.restart is not None:
             payload = encode_block(without_restart(block))
         if block.seal.exhibit is not None:
-            count_bytes = count_evidence_bytes
-    return len(payload) + sum(map(count_bytes, files))
+            files = tuple(map(evidence_as_sent, files))
+    return payload, files
+
+
+def count_sent_bytes(sent: tuple[bytes, tuple[bytes, ...]]) -> int:
+    """The size of a block's payload and its files on the wire."""
+    payload, files = as_sent(*sent)
+    return len(payload) + sum(map(len, files))
 
 
 @lru_cache(maxsize=4)  # a proposal goes to every hospital
-def count_evidence_bytes(file: bytes) -> int:
-    """The size of a file of evidence on the wire."""
+def evidence_as_sent(file: bytes) -> bytes:
+    """A file of evidence as it counts on the wire."""
     try:
-        return len(encode_evidence(_without_nonces(decode_evidence(file))))
+        return encode_evidence(_without_nonces(decode_evidence(file)))
     except (EncodingError, Violation):
-        return len(file)
+        return file
 
 
 def _without_nonces(evidence: _Part) -> _Part:

@@ -6,7 +6,7 @@ observer is given the keys that it would have, and opens the bytes with them.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import dataclass, fields, is_dataclass, replace
 from enum import Enum
 from typing import Final, TypeAlias
 
@@ -33,9 +33,12 @@ from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value, decode, encode
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.pair import PrivateKey
+from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.format.versions.format import Format
 
 from ...coalition.monitor.handshakes import SESSION_EPOCH
+from ...coalition.wire.messages import Draft, MissedAnswer
+from ...coalition.wire.restarts import as_sent, evidence_as_sent
 from ...engine.trace import TraceField
 
 KIND: Final = "kind"
@@ -200,6 +203,7 @@ def to_wire_value(value: object) -> Value:
     """Return a message as a value that is encoded: what it is made of, by name."""
     if isinstance(value, Format):
         return value.number
+    value = _without_nonces(value)
     if is_dataclass(value) and not isinstance(value, type):
         names = (field.name for field in fields(value) if field.init)  # the others are caches
         parts = {name: to_wire_value(getattr(value, name)) for name in names}
@@ -215,6 +219,15 @@ def to_wire_value(value: object) -> Value:
     if value is None or isinstance(value, (bool, int, bytes, str)):
         return value
     raise SimulationError(f"expected a part of a message, found {type(value).__name__}")
+
+
+def _without_nonces(part: object) -> object:
+    """A part of a message without restart nonces, which take no traffic (`wire.restarts`)."""
+    if isinstance(part, MissedAnswer):
+        return replace(part, blocks=tuple(as_sent(*block) for block in part.blocks))
+    if isinstance(part, Draft) and isinstance(part.candidate, EvidenceNotice):
+        return replace(part, file=evidence_as_sent(part.file))
+    return part
 
 
 def _read(data: bytes) -> Content:
