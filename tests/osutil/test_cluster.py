@@ -1,5 +1,6 @@
 """How the Dask engine finds its scheduler, and what becomes of a call on a worker."""
 
+import asyncio
 import multiprocessing
 import os
 import socket
@@ -158,3 +159,32 @@ def test_tls_works_with_a_client_and_names_its_settings_without_one(tmp_path):
             assert call(engine, abs, -1) == 1
     with pytest.raises(EngineError, match="not connected"):
         find_address(client)
+
+
+async def write_to_a_peer_that_has_left(security):
+    """Break a TLS connection in the thread of the running event loop."""
+    from tornado.iostream import SSLIOStream
+
+    def wrap(end, arguments, **options):
+        context = arguments["ssl_context"]
+        return SSLIOStream(context.wrap_socket(end, do_handshake_on_connect=False, **options))
+
+    our_end, their_end = socket.socketpair()
+    ours = wrap(our_end, security.get_listen_args("scheduler"), server_side=True)
+    theirs = wrap(their_end, security.get_connection_args("worker"))
+    await asyncio.gather(ours.wait_for_handshake(), theirs.wait_for_handshake())
+    theirs.close()
+    ours.write(b"late")
+    assert ours.closed()
+
+
+def test_a_broken_tls_connection_leaves_the_others_of_the_scheduler_open():
+    with (
+        cluster_here(1, protocol="tls://", security=True) as running,
+        running.get_client() as client,
+        closing(cluster.start(client, 1)) as engine,
+    ):
+        workers = set(running.scheduler.workers)
+        running.sync(write_to_a_peer_that_has_left, running.security)
+        assert call(engine, abs, -1) == 1
+        assert set(running.scheduler.workers) == workers

@@ -276,7 +276,9 @@ def test_a_scheduler_that_is_lost_is_a_sentence_and_nothing_is_lost(
         StudyDirectory(tmp_path) as directory,
     ):
         directory.lock()
-        with pytest.raises(WorkersLost, match=f"^the scheduler {address} was lost"):
+        with pytest.raises(
+            WorkersLost, match=f"^the connection to the scheduler {address} was lost"
+        ):
             execute_plan(
                 study, directory, compute_identity(study), engine, Killer(scheduler), lambda: False
             )

@@ -26,6 +26,7 @@ from tclearn.installing import pip_install
 from ..heartbeat import current_status
 from ..signals import write_stderr
 from .cluster_address import find_address
+from .cluster_tls import isolate_tls_errors
 from .cluster_worker import make_call
 from .engine import (
     CALLS_PER_WORKER,
@@ -83,6 +84,7 @@ def start(scheduler: Scheduler | None, workers: int) -> "DaskEngine":
         ) from None
     if not caller_uses_dask:  # or its log may be all that says why no job starts
         _silence()
+    isolate_tls_errors()  # the scheduler often runs in this process
     if scheduler is None:
         engine = _start_local_cluster(distributed, workers)
     else:
@@ -319,7 +321,7 @@ class DaskEngine:
 
     def _lost(self, error: BaseException | None = None) -> WorkersLost:
         reason = "" if error is None else f": {_reason(error)}"
-        return WorkersLost(f"the scheduler {self._name} was lost{reason}")
+        return WorkersLost(f"the connection to the scheduler {self._name} was lost{reason}")
 
     def survives(self, failed: Future[Any]) -> bool:
         """Whether a call may be submitted again, because its worker was lost or unsuitable.

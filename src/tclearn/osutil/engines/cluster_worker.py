@@ -19,6 +19,7 @@ from typing import Any, Final
 
 from tclearn.config.errors import InputChangedError
 
+from .cluster_tls import isolate_tls_errors
 from .engine import CallKeepsFailing, EngineError, WorkersLost, await_result, mark_unsuitable
 from .local import LocalEngine
 from .versions import check_versions, describe_versions
@@ -57,6 +58,7 @@ def make_call(call: bytes, versions: Mapping[str, str]) -> Any:
     """
     from distributed import Reschedule, get_worker
 
+    isolate_tls_errors()
     worker = get_worker()
     who = f"the worker {worker.address}"
     try:
