@@ -33,10 +33,12 @@ def outcomes(days, dead):
         "days_to_death": np.where(dead, days, ""),
         "days_to_last_follow_up": np.where(dead, "", days),
     }
+    # The sites take turns. With their period, one site would seem to code the grades differently.
+    grades = event * np.where(np.arange(len(days)) % 7, 2, 1)
     findings = {"edema": np.where(dead, "1", ""), "effusion": by_cause(days > 400, 1, -1, 0)}
     return [
         ({"outcome": np.where(dead, "yes", "no")}, []),
-        ({"grade": by_cause(dead, 2, 1, 0)}, []),
+        ({"grade": grades}, []),
         ({"time": days, "status": event + 1}, []),
         ({"time": days, "status": by_cause(dead, 1, 3, 2)}, ["data.event=1"]),
         ({"days": days, "censored": ~dead}, []),
