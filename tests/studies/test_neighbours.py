@@ -1,7 +1,8 @@
 """The results of a cell do not depend on which other cells its study has, or on their order.
 
-There are two documented exceptions. All cells share one fidelity, so these studies name theirs. And
-the `trigger_rate` of a control covers the targets of the other cells.
+There are three documented exceptions. All cells share one fidelity, and the defaults of TCP, the
+uplink and the local validation sets, so these studies name theirs. And the `trigger_rate` of a
+control covers the targets of the other cells.
 """
 
 import json
@@ -24,7 +25,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.campaign]
 SCENARIO = {
     "hospitals": 4,
     "rounds": 2,
-    "data": {"source": "ageing"},
+    "data": {"source": "ageing", "local_fraction": "25 %"},
+    "network": {"tcp": False, "uplink": "unlimited"},
     "model": "logistic",
     "signature": "Ed25519",
     "training": {"scheme": "fedavg", "steps": 5, "batch_size": "all", "baselines": "none"},
