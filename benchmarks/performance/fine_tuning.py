@@ -34,6 +34,7 @@ KEYS = {
     "data": {"source": "images.npz", "prepare": {"normalise": "channel"}},
     "model": {"kind": "module", "file": "model.py"},
     "training": FEDAVG | {"baselines": "none"},
+    "secrets": "seed",  # or two runs on a file have different chain heads
 }
 WITHOUT_REUSE = """
 import tclearn, tclearn.fl.models.template
