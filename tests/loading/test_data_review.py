@@ -184,12 +184,21 @@ def test_patients_in_the_index_of_a_frame_are_found_but_never_a_feature(levels):
 
 
 @pytest.mark.parametrize("confirmed", [[], ["mrn"]])
-def test_an_index_that_stops_no_run_is_not_stored_so_no_setting_makes_it_a_feature(confirmed):
+def test_an_index_that_is_confirmed_or_seldom_repeats_is_not_stored(confirmed):
     save(table())
     frame = table(mrn=WHO if confirmed else np.maximum(ROWS, 1)).set_index("mrn")
     settings = {"data.confirmed": confirmed, "data": {"columns": {"drop": []}}}
     tclearn.run("s.yaml", "out", data=frame, label="y", settings=settings)
     assert list(pd.read_csv("out.csv")) == list(frame)
+
+
+def test_patients_are_found_in_an_index_that_repeats_only_among_the_labelled_rows():
+    save(table())
+    labelled = table(WHO, mrn=WHO)
+    others = pd.concat([table()] * 30).assign(y=None, mrn=lambda rows: -1 - np.arange(len(rows)))
+    frame = pd.concat([labelled.astype({"y": object}), others]).set_index("mrn")
+    with pytest.raises(tclearn.ScenarioError, match="patient='mrn'"):
+        tclearn.run("s.yaml", data=frame, label="y", settings={"data.missing.drop_rows": ["y"]})
 
 
 def test_patients_are_found_in_the_index_that_grouping_leaves():

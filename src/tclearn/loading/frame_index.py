@@ -23,4 +23,6 @@ def list_searched_ids(frame: pd.DataFrame, names: Iterable[str], data: DataSecti
     if data.patient is not None:
         return []
     unconfirmed = list_unconfirmed(sorted(names), data.confirmed)
+    if data.missing.drop_rows:  # ids may repeat more often among the remaining rows
+        return unconfirmed
     return [name for name in unconfirmed if frame[name].nunique() <= (1 - REPEATS_MIN) * len(frame)]
