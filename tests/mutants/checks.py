@@ -157,8 +157,7 @@ CHECKS = (
     ),
     Check(
         "ledger/audit/continuations:read_prefix: tree.append(leaf_hash(payload))",
-        "tests/ledger/audit/test_witnesses.py::"
-        "test_a_report_with_content_is_not_outdated_by_resuming",
+        "tests/ledger/audit/test_owners.py::test_a_second_copy_that_differs_exposes_a_rewrite",
     ),
     Check(
         "ledger/audit/witnesses:_compare_roots: {witness.owner for witness in dissenters if "
