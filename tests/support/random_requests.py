@@ -104,7 +104,8 @@ def add_feature(rng, tree, feature, founders, faulty, steady):
             tree["faults"] = [ruin | {"from_round": last}]
             tree["notices"].append({"kind": "roll-back", "hospital": steady, "from_round": last})
         case "return":
-            tree["admission"] = {}
+            # By default, admission sometimes refuses an honest update, and one refusal suffices.
+            tree["admission"] = {"times_median": 20, "loss": 1, "class_loss": 5}
             tree["protocol"]["quarantine_after"] = 1
             tree["faults"] = [ruin | {"until_round": 1}]
             tree["notices"].append({"kind": "return", "hospital": faulty, "from_round": last})
