@@ -361,7 +361,9 @@ def idle(played):
         _, without = played.play(keys | {"faults": others}, unhelpful=_list_unhelpful(fault))
         outage_count = without["outages"] + _count_added_outages(played, index, without["acted"])
         # Hospitals retransmit if they may be lied to, or if messages may be lost.
-        but = f"{about_faults}|{COSTS}" if fault.lies or fault.loses_messages else about_faults
+        is_dearer = fault.lies or fault.loses_messages
+        is_dearer |= isinstance(fault, Crash) and _retransmits(played, measures, without)
+        but = f"{about_faults}|{COSTS}" if is_dearer else about_faults
         if fault.kind == "poison" and measures["poisoned_count"]:
             # An update that was sent, and then lost or late, is still counted, and so is its round.
             but += f"|{ABOUT_UPDATES}|^lost_models$"
@@ -383,7 +385,15 @@ def idle(played):
         yield from compare(measures, without | {"outages": outage_count}, but=but)
     if played.case.seed % 4 == 0 and not played.faults and measures["termination"] == "held":
         late = {"kind": "crash", "hospital": 2, "at": f"{measures['simulated_us'] + 200_000} us"}
-        yield from compare(measures, played.measure(keys | {"faults": [late]}), but=about_faults)
+        crashing = played.measure(keys | {"faults": [late]})
+        costs = f"|{COSTS}" if _retransmits(played, crashing, measures) else ""
+        yield from compare(measures, crashing, but=about_faults + costs)
+
+
+def _retransmits(played, crashing, without):
+    """Whether hospitals sent more because a crash could lose the messages in its queues."""
+    network = played.scenario.network
+    return (network.has_uplinks or network.tcp) and crashing["messages"] > without["messages"]
 
 
 def _is_awaited(account):

@@ -229,3 +229,9 @@
   pieces:
     - "faults: [{kind: equivocate, what: proposal, hospital: 5, from_round: 3, until_round: 3}]"
     - "faults: [{kind: crash, hospital: 1, at: 1 ms, recover: 60001 ms}]"
+- name: hospitals retransmit in a long slot if a later crash could lose messages
+  relation: idle
+  seed: 35983469104
+  pieces:
+    - "recall: {}"
+    - "protocol: {proposal_timeout: 30 min}"
