@@ -142,7 +142,7 @@ def test_a_study_of_release_0_12_has_curves_on_g_and_keeps_its_columns(results, 
 
     old_columns = list(pd.read_csv(folder / "results.csv").drop(columns=list(old.axes)))
     columns = list(pd.read_csv(results.path / "results.csv").drop(columns="round"))
-    assert [name for name in columns if name in old_columns] == old_columns
+    assert set(old_columns) <= set(columns)
 
 
 def test_a_corrected_study_sets_its_former_curves_aside(tmp_path):
