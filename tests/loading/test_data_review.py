@@ -9,6 +9,7 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import DataMismatchError
+from tclearn.fl.errors import DataError
 from tclearn.loading import data_review
 from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
@@ -81,10 +82,28 @@ def test_undeclared_patients_are_refused_until_the_user_decides(frame, name, key
     assert generated.data.patient == name
 
 
+@pytest.mark.parametrize("marker", ["NA", "unknown", "?"])
+def test_an_undeclared_missing_id_hides_no_patients(marker):
+    with pytest.raises(DataMismatchError, match="'mrn'"):
+        review(save(table(mrn=[marker, *TEXT_IDS[1:]]), "columns: {drop: [mrn]}"))
+
+
+def test_a_patient_at_two_sites_hides_no_patients():
+    frame = table(mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150])
+    with pytest.raises(DataMismatchError, match="'mrn'"):
+        review(save(frame, "site: site, columns: {drop: [mrn]}"))
+    with pytest.raises(DataError, match="P0"):
+        inspect_data_file("t.csv", ["data.label=y"])
+    assert inspect_data_file("t.csv", ["data.label=y", "data.confirmed=[mrn]"]).first_scenario
+
+
 @pytest.mark.parametrize(
     ("frame", "keys"),
     [
         (table(), ""),
+        (table(mrn=np.where(ROWS % 10, ROWS.astype(str), "NA")), "columns: {drop: [mrn]}"),
+        (table(site=ROWS // 150, mrn=ROWS - ROWS // 150 * 15), "site: site"),
+        (table(site=ROWS // 150, subject=ROWS % 3), "site: site"),
         (table(mrn=ROWS), ""),
         (table(mrn=ROWS.clip(3)), ""),
         (table(case=ROWS % 2, subject=ROWS % 7), ""),

@@ -49,8 +49,8 @@ def find_undeclared_patients(
     """
     roles = {*spec.outcomes, *spec.test, *spec.public, spec.site, spec.image, spec.mask}
     names = [name for name in list_unconfirmed(table.names, confirmed) if name not in roles]
-    # A dropped column need not declare its empty cells, which would make it unreadable as ids.
-    gaps = {name: (*spec.missing_where.get(name, ()), "") for name in find_patient_columns(names)}
+    # A dropped column need not declare its missing values, which would make it unreadable as ids.
+    gaps = {name: _list_gaps(table, name, spec) for name in find_patient_columns(names)}
     lenient = replace(spec, missing_where={**spec.missing_where, **gaps})
     named, count = find_patients_by_name(table, names, lenient, [])
     if named.patient and count <= (1 - REPEATS_MIN) * len(dataset):
@@ -68,6 +68,12 @@ def find_undeclared_patients(
     return None
 
 
+def _list_gaps(table: Table, name: str, spec: TableSpec) -> tuple[str, ...]:
+    """The column's declared markers of missing values, and the usual ones that it holds."""
+    undeclared = filter(spec.looks_missing, read_names(table.cells(name), spec.gaps(name)).texts)
+    return (*spec.missing_where.get(name, ()), "", *undeclared)
+
+
 def list_unconfirmed(names: Iterable[str], confirmed: Iterable[str]) -> list[str]:
     """Return the columns that `data.confirmed` does not name, in any letter case."""
     answered = set(map(fold_text, confirmed))
@@ -79,7 +85,8 @@ def find_patients_by_name(
 ) -> tuple[TableSpec, int]:
     """Declare the column among `names` that is named like patient ids, and count the patients.
 
-    A column that cannot be read as ids is dropped, with a remark.
+    A column that cannot be read as ids is dropped, with a remark. If only a patient at two sites
+    prevents that, and ids repeat within sites, it is declared: dropping it would split them all.
     """
     unique_id_column = None
     for name in _rank_patient_columns(table, names, spec):
@@ -89,6 +96,9 @@ def find_patients_by_name(
         try:
             patients, _ = read_patients(complete.files, tried, *read_sites(complete.by_site, tried))
         except DataError as error:
+            count = _count_ids_by_site(complete, tried)
+            if count <= (1 - REPEATS_MIN) * len(complete):
+                return tried, count
             remarks.append(f"{name!r} is left out: {strip_file_name(table, error)}")
             spec = replace(spec, drop=(*spec.drop, name))
             continue
@@ -98,6 +108,18 @@ def find_patients_by_name(
         if count > CLASSES_MAX:  # it may number the rows, beside a column that groups them
             unique_id_column = unique_id_column or name
     return replace(spec, patient=unique_id_column), len(table)
+
+
+def _count_ids_by_site(table: Table, spec: TableSpec) -> int:
+    """Count the patients as if each site had its own ids; the rows if there are no such ids."""
+    try:
+        sites, _ = read_sites(table.by_site, spec)
+        patients, _ = read_patients(table.files, spec, None, ())
+    except DataError:
+        return len(table)
+    if sites is None or patients is None or len(np.unique(patients)) <= CLASSES_MAX:
+        return len(table)
+    return len(np.unique(patients * (sites.max() + 1) + sites))
 
 
 def _rank_patient_columns(table: Table, names: Sequence[str], spec: TableSpec) -> list[str]:
