@@ -51,6 +51,29 @@ def test_settings_overrule_what_the_frame_implies(frame):
     assert load("out/study.yaml").scenario["data"]["partition"] == "iid"
 
 
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"columns": {"categories": ["grade"]}, "partition": "iid"},
+        {"missing": {"values": [-9]}},
+        {"patient": "mrn"},
+    ],
+)
+def test_a_mapping_of_data_settings_acts_like_its_dotted_keys(frame, keys):
+    rows = frame.index
+    ids = pd.Index([f"P{row}" for row in rows // 2], name="mrn")
+    frame = frame.assign(grade=np.where(rows % 9, rows % 3, np.nan)).set_axis(ids)
+    if "patient" not in keys:
+        keys = {**keys, "confirmed": ["mrn"]}
+    dotted = {f"data.{key}": value for key, value in keys.items()}
+    first, second = (
+        tclearn.run(SCENARIO, data=frame, label="ill", settings=settings).scenario.data
+        for settings in ({"data": keys}, dotted)
+    )
+    assert first.model_dump(exclude={"source"}) == second.model_dump(exclude={"source"})
+    assert "clinic" in first.columns.categories
+
+
 def test_a_study_resumes_only_with_its_frame_and_overwrites_no_table(frame):
     Path("out.csv").write_text("mine")
     for _ in range(2):
