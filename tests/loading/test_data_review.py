@@ -163,6 +163,17 @@ def test_a_study_warns_once_for_all_cells(capfd):
     assert capfd.readouterr().err.count("later: alone predicts") == 1
 
 
+def test_a_study_warns_of_the_late_rows_of_any_cell():
+    save(table(), "arrivals: {rate: 50 %}")
+    told = []
+    for rounds in ([30], [30, 1]):
+        told.append([])
+        data_review.review_data((load("s.yaml", [f"rounds={n}"]) for n in rounds), told[-1].append)
+    assert told[0] == []
+    (warning,) = told[1]
+    assert "never arrive" in warning
+
+
 def test_a_study_stores_its_findings_as_text_and_keeps_them_when_resumed():
     frame = table(ward=np.where(ROWS % 2, "Oncology", "oncology"))
     save(frame.assign(**{"<later>": frame.y}), "columns: {categories: [ward]}")

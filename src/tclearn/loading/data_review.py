@@ -10,6 +10,7 @@ from contextlib import suppress
 from tclearn.config.errors import DataMismatchError
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import DataSection
+from tclearn.errors import Error
 from tclearn.fl.data.advice.column_warnings import DataWarnings, collect_warnings
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.suffixes import TABLE_SUFFIXES, suffix_of
@@ -24,22 +25,36 @@ from .table_spec import build_table_spec
 def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> tuple[str, ...]:
     """Pass each warning on the data to `warn` once, and return the notes that results store.
 
-    Of the scenarios that read the same data in the same way, only the first is reviewed.
+    Of the scenarios that read the same data in the same way, the first is reviewed in full. The
+    others add their remarks on arrivals and withdrawals; a study's plan notes lost categories.
 
     Raises:
         DataError: The data cannot be read.
         DataMismatchError: The rows of a patient would be split, or do not fit the scenario.
     """
-    distinct: dict[tuple[str, str], Scenario] = {}
+    by_reading: dict[tuple[str, str], dict[str, Scenario]] = {}
     for scenario in scenarios:
-        distinct.setdefault((describe_reading(scenario.data), scenario.task), scenario)
+        if scenario.data.files:
+            timelines = by_reading.setdefault((describe_reading(scenario.data), scenario.task), {})
+            timelines.setdefault(_describe_timeline(scenario), scenario)
     found = []
-    for scenario in distinct.values():
-        refuse_undeclared_patients(scenario.data)
-        found.append(scenario_warnings(scenario))
+    for timelines in by_reading.values():
+        first, *others = timelines.values()
+        refuse_undeclared_patients(first.data)
+        found.append(scenario_warnings(first))
+        for scenario in others:
+            with suppress(Error):  # the check of the study's cells reports it, and names the cell
+                _, remarks = account_for_rows(scenario, read_data(scenario.data))
+                found.append(DataWarnings(_name_section(remarks)))
     for message in dict.fromkeys(message for warnings in found for message in warnings.messages):
         warn(message)
     return tuple(dict.fromkeys(note for warnings in found for note in warnings.notes))
+
+
+def _describe_timeline(scenario: Scenario) -> str:
+    """A text that is equal for scenarios whose rows arrive and are withdrawn in the same rounds."""
+    keys = scenario.model_dump_json(include={"rounds", "withdraw"})
+    return keys + scenario.data.model_dump_json(include={"arrivals"})
 
 
 def refuse_undeclared_patients(data: DataSection, *, is_frame: bool = False) -> None:
