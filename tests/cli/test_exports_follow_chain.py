@@ -12,6 +12,7 @@ from tclearn.ledger.format.notice import MembershipNotice
 from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.runs.reading.history import entries
 from tests.support.program import one_object, tclearn
+from tests.support.rare_outcomes import draw_patients
 from tests.support.recorded import recorded
 
 pytestmark = pytest.mark.slow
@@ -147,3 +148,20 @@ def test_a_watermark_of_a_private_model_depends_on_no_hospitals_rows(tmp_path, m
         result(call(f"{EMBED} {owner} --out {owner} --json"))
     assert (tmp_path / "hospital-1").read_bytes() == (tmp_path / "hospital-2").read_bytes()
     assert keeps_answers == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("settings", "is_exposed"),
+    [
+        (["secrets=seed", "privacy.epsilon=3"], True),
+        (["privacy.epsilon=3"], False),
+        (["secrets=seed"], False),
+    ],
+)
+def test_a_model_whose_noise_follows_from_the_seed_gets_a_warning(tmp_path, settings, is_exposed):
+    scenario = {"rounds": 1, "hospitals": 4, "model": "mlp", "training": {"baselines": "none"}}
+    frame = draw_patients(600, log_odds=0)
+    api.run(scenario, tmp_path / "run", data=frame, label="outcome", settings=settings)
+    for line in ("export-model run", f"{EMBED} hospital-1"):
+        done = tclearn(*line.split(), cwd=tmp_path)
+        assert (done.returncode, "secrets=random" in done.stderr) == (0, is_exposed)
