@@ -74,6 +74,15 @@ def test_a_mapping_of_data_settings_acts_like_its_dotted_keys(frame, keys):
     assert "clinic" in first.columns.categories
 
 
+def test_no_axis_makes_the_index_a_feature(frame):
+    frame = frame.assign(age=frame.index % 50).set_axis(pd.Index([1, *range(1, 300)], name="mrn"))
+    call = {"data": frame, "label": "ill", "settings": {"data.missing.drop_rows": ["ill"]}}
+    with pytest.raises(tclearn.Error, match="index 'mrn'"):
+        tclearn.study({**STUDY, "sweep": {"data.columns.drop": [["mrn"], ["age"]]}}, **call)
+    study = {**STUDY, "sweep": {"data.columns.drop": [["mrn"], ["mrn", "age"]]}}
+    assert len(tclearn.study(study, **call).replications) == 2
+
+
 def test_a_study_resumes_only_with_its_frame_and_overwrites_no_table(frame):
     Path("out.csv").write_text("mine")
     for _ in range(2):
