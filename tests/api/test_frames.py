@@ -79,7 +79,7 @@ def test_no_axis_makes_the_index_a_feature(frame):
     call = {"data": frame, "label": "ill", "settings": {"data.missing.drop_rows": ["ill"]}}
     with pytest.raises(tclearn.Error, match="index 'mrn'"):
         tclearn.study({**STUDY, "sweep": {"data.columns.drop": [["mrn"], ["age"]]}}, **call)
-    study = {**STUDY, "sweep": {"data.columns.drop": [["mrn"], ["mrn", "age"]]}}
+    study = {**STUDY, "sweep": {"data.columns.drop": [["mrn"], ["MRN", "age"]]}}
     assert len(tclearn.study(study, **call).replications) == 2
 
 

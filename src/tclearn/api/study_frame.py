@@ -11,6 +11,7 @@ from pandas import DataFrame
 from tclearn.config.overrides.changes import split_setting
 from tclearn.config.overrides.frame_section import list_declared
 from tclearn.config.parsing.document import Document, find
+from tclearn.fl.readers.text import match_spelling
 from tclearn.loading.frame_check import review_frame
 from tclearn.loading.scenario import complete_document
 from tclearn.simulation.runs.writing.dataframe_input import find_ids_in_index, use_frame
@@ -72,7 +73,8 @@ def _follows_frame(setting: str, document: Document) -> bool:
 def _check_index_is_no_feature(study_plan: StudyPlan, ids: Set[str]) -> None:
     """Reject an axis that undoes the dropping of `ids`, the stored levels of a frame's index."""
     for family in study_plan.families:
-        if undeclared := ids - list_declared(family.task.scenario.data):
+        declared = list_declared(family.task.scenario.data)
+        if undeclared := [name for name in ids if match_spelling(name, declared) not in declared]:
             raise StudyError(
                 f"{study_plan.file.document.file}: an axis replaces data.columns.drop, so the "
                 f"DataFrame's index {min(undeclared)!r} would be a feature; add it to each value"
