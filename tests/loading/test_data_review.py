@@ -9,7 +9,6 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import DataMismatchError
-from tclearn.fl.errors import DataError
 from tclearn.loading import data_review
 from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
@@ -88,13 +87,30 @@ def test_an_undeclared_missing_id_hides_no_patients(marker):
         review(save(table(mrn=[marker, *TEXT_IDS[1:]]), "columns: {drop: [mrn]}"))
 
 
-def test_a_patient_at_two_sites_hides_no_patients():
-    frame = table(mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150])
+@pytest.mark.parametrize(
+    "frame",
+    [
+        table(mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150]),
+        table(ROWS % 300, mrn=ROWS % 300, site=ROWS // 150),
+        table(mrn=["1.23457E+11", *TEXT_IDS[1:]], site=ROWS // 150),
+        table(mrn=["None", *TEXT_IDS[1:]], site=ROWS // 150),
+    ],
+)
+def test_repeated_ids_that_cannot_be_read_stop_the_check_and_the_run(frame):
     with pytest.raises(DataMismatchError, match="'mrn'"):
         review(save(frame, "site: site, columns: {drop: [mrn]}"))
-    with pytest.raises(DataError, match="P0"):
-        inspect_data_file("t.csv", ["data.label=y"])
-    assert inspect_data_file("t.csv", ["data.label=y", "data.confirmed=[mrn]"]).first_scenario
+    check = inspect_data_file("t.csv", ["data.label=y"])
+    assert not check.first_scenario
+    assert {stop.partition(":")[0] for stop in check.stops} == {"mrn"}
+    confirmed = inspect_data_file("t.csv", ["data.label=y", "data.confirmed=[mrn]"])
+    review(parse(confirmed.first_scenario, "s.yaml"))
+
+
+def test_unreadable_ids_yield_to_a_column_that_groups_the_rows():
+    names = [f"Name{who % 100}" for who in WHO]
+    save(table(patient_name=names, mrn=TEXT_IDS, site=ROWS // 150))
+    generated = parse(inspect_data_file("t.csv", ["data.label=y"]).first_scenario, "s.yaml")
+    assert generated.data.patient == "mrn"
 
 
 @pytest.mark.parametrize(
@@ -102,7 +118,12 @@ def test_a_patient_at_two_sites_hides_no_patients():
     [
         (table(), ""),
         (table(mrn=np.where(ROWS % 10, ROWS.astype(str), "NA")), "columns: {drop: [mrn]}"),
-        (table(site=ROWS // 150, mrn=ROWS - ROWS // 150 * 15), "site: site"),
+        (table(mrn=[f"1.{row % 30}E+11" for row in ROWS]), "columns: {drop: [mrn]}"),
+        (table(site=ROWS // 150, mrn=ROWS - ROWS // 150), "site: site"),
+        (
+            table(site=ROWS // 150, mrn=["NA", *ROWS[1:] % 150]),
+            "site: site, columns: {drop: [mrn]}",
+        ),
         (table(site=ROWS // 150, subject=ROWS % 3), "site: site"),
         (table(mrn=ROWS), ""),
         (table(mrn=ROWS.clip(3)), ""),

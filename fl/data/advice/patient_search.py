@@ -6,7 +6,7 @@
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -18,8 +18,8 @@ from ...readers.table import Table
 from ...readers.text import fold_text
 from ..columns import drop_incomplete_rows, strip_file_name
 from ..dataset import Dataset, Measurements
-from ..findings import Declaration, Finding
-from ..roles import read_patients, read_sites
+from ..findings import STOP, Declaration, Finding
+from ..roles import is_rounded, read_patients, read_sites
 from ..spec import TableSpec
 from ..targets import read_values
 from ..traits import COLUMNS_MAX
@@ -28,6 +28,16 @@ from .role_names import find_patient_columns, find_site_columns
 from .target_inference import CLASSES_MAX, has_few_values
 
 _LAST_COLUMNS_MAX: Final = 20
+
+
+class NamedPatients(NamedTuple):
+    """What the names of a table's columns show about its patients."""
+
+    spec: TableSpec
+    """The rules, with the column of ids if there is one."""
+    patient_count: int
+    stop: Finding | None = None
+    """An unreadable column whose ids repeat, if no other column groups the rows."""
 
 
 def find_undeclared_patients(
@@ -52,9 +62,11 @@ def find_undeclared_patients(
     # A dropped column need not declare its missing values, which would make it unreadable as ids.
     gaps = {name: _list_gaps(table, name, spec) for name in find_patient_columns(names)}
     lenient = replace(spec, missing_where={**spec.missing_where, **gaps})
-    named, count = find_patients_by_name(table, names, lenient, [])
+    named, count, stop = find_patients_by_name(table, names, lenient, [])
     if named.patient and count <= (1 - REPEATS_MIN) * len(dataset):
         return named.patient, f"its {len(dataset)} rows have {count} ids"
+    if stop is not None:
+        return stop.name, "its ids repeat"
 
     tables = [drop_incomplete_rows(file, spec) for file in table.files]
     # `data check` takes these for the sites, so they are neither ids nor a patient's traits.
@@ -82,13 +94,12 @@ def list_unconfirmed(names: Iterable[str], confirmed: Iterable[str]) -> list[str
 
 def find_patients_by_name(
     table: Table, names: Sequence[str], spec: TableSpec, remarks: list[str]
-) -> tuple[TableSpec, int]:
+) -> NamedPatients:
     """Declare the column among `names` that is named like patient ids, and count the patients.
 
-    A column that cannot be read as ids is dropped, with a remark. If only a patient at two sites
-    prevents that, and ids repeat within sites, it is declared: dropping it would split them all.
+    A column that cannot be read as ids is dropped, with a remark.
     """
-    unique_id_column = None
+    unique_id_column, stop = None, None
     for name in _rank_patient_columns(table, names, spec):
         if unique_id_column and has_few_values(table, name, spec):
             break
@@ -96,30 +107,29 @@ def find_patients_by_name(
         try:
             patients, _ = read_patients(complete.files, tried, *read_sites(complete.by_site, tried))
         except DataError as error:
-            count = _count_ids_by_site(complete, tried)
-            if count <= (1 - REPEATS_MIN) * len(complete):
-                return tried, count
-            remarks.append(f"{name!r} is left out: {strip_file_name(table, error)}")
+            problem = strip_file_name(table, error)
+            remarks.append(f"{name!r} is left out: {problem}")
             spec = replace(spec, drop=(*spec.drop, name))
+            if stop is None and _has_repeated_ids(complete, name, spec):
+                stop = Finding(name, f"its ids repeat, but cannot be read: {problem}", STOP)
             continue
         count = 0 if patients is None else len(np.unique(patients))
         if CLASSES_MAX < count < len(complete):
-            return tried, count
+            return NamedPatients(tried, count)
         if count > CLASSES_MAX:  # it may number the rows, beside a column that groups them
             unique_id_column = unique_id_column or name
-    return replace(spec, patient=unique_id_column), len(table)
+    return NamedPatients(replace(spec, patient=unique_id_column), len(table), stop)
 
 
-def _count_ids_by_site(table: Table, spec: TableSpec) -> int:
-    """Count the patients as if each site had its own ids; the rows if there are no such ids."""
-    try:
-        sites, _ = read_sites(table.by_site, spec)
-        patients, _ = read_patients(table.files, spec, None, ())
-    except DataError:
-        return len(table)
-    if sites is None or patients is None or len(np.unique(patients)) <= CLASSES_MAX:
-        return len(table)
-    return len(np.unique(patients * (sites.max() + 1) + sites))
+def _has_repeated_ids(table: Table, name: str, spec: TableSpec) -> bool:
+    """Whether ids often repeat within the files, apart from missing and rounded ones."""
+    counts = [
+        count
+        for file in table.files
+        for text, count in read_names(file.cells(name), spec.gaps(name)).counts().items()
+        if not (spec.looks_missing(text) or is_rounded(text))
+    ]
+    return len(counts) > CLASSES_MAX and sum(counts) - len(counts) >= REPEATS_MIN * len(table)
 
 
 def _rank_patient_columns(table: Table, names: Sequence[str], spec: TableSpec) -> list[str]:
