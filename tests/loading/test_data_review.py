@@ -93,6 +93,8 @@ def test_an_undeclared_missing_id_hides_no_patients(marker):
         table(mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150]),
         table(ROWS % 300, mrn=ROWS % 300, site=ROWS // 150),
         table(mrn=["1.23457E+11", *TEXT_IDS[1:]], site=ROWS // 150),
+        table(mrn=[f"1.{who}E+11" for who in WHO], site=ROWS // 150),
+        table(case_id=ROWS, mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150]),
         table(mrn=["None", *TEXT_IDS[1:]], site=ROWS // 150),
     ],
 )
@@ -118,7 +120,7 @@ def test_unreadable_ids_yield_to_a_column_that_groups_the_rows():
     [
         (table(), ""),
         (table(mrn=np.where(ROWS % 10, ROWS.astype(str), "NA")), "columns: {drop: [mrn]}"),
-        (table(mrn=[f"1.{row % 30}E+11" for row in ROWS]), "columns: {drop: [mrn]}"),
+        (table(mrn=[f"1.{row}E+11" for row in ROWS]), "columns: {drop: [mrn]}"),
         (table(site=ROWS // 150, mrn=ROWS - ROWS // 150), "site: site"),
         (
             table(site=ROWS // 150, mrn=["NA", *ROWS[1:] % 150]),

@@ -19,7 +19,7 @@ from ...readers.text import fold_text
 from ..columns import drop_incomplete_rows, strip_file_name
 from ..dataset import Dataset, Measurements
 from ..findings import STOP, Declaration, Finding
-from ..roles import is_rounded, read_patients, read_sites
+from ..roles import read_patients, read_sites
 from ..spec import TableSpec
 from ..targets import read_values
 from ..traits import COLUMNS_MAX
@@ -65,8 +65,6 @@ def find_undeclared_patients(
     named, count, stop = find_patients_by_name(table, names, lenient, [])
     if named.patient and count <= (1 - REPEATS_MIN) * len(dataset):
         return named.patient, f"its {len(dataset)} rows have {count} ids"
-    if stop is not None:
-        return stop.name, "its ids repeat"
 
     tables = [drop_incomplete_rows(file, spec) for file in table.files]
     # `data check` takes these for the sites, so they are neither ids nor a patient's traits.
@@ -77,7 +75,7 @@ def find_undeclared_patients(
         is_open = finding.name in names and finding.name not in kept
         if is_open and isinstance(finding.effect, Declaration):
             return finding.name, finding.effect.reason
-    return None
+    return None if stop is None else (stop.name, "its ids repeat")
 
 
 def _list_gaps(table: Table, name: str, spec: TableSpec) -> tuple[str, ...]:
@@ -122,12 +120,12 @@ def find_patients_by_name(
 
 
 def _has_repeated_ids(table: Table, name: str, spec: TableSpec) -> bool:
-    """Whether ids often repeat within the files, apart from missing and rounded ones."""
+    """Whether ids often repeat within the files; equal rounded ids may be one patient too."""
     counts = [
         count
         for file in table.files
         for text, count in read_names(file.cells(name), spec.gaps(name)).counts().items()
-        if not (spec.looks_missing(text) or is_rounded(text))
+        if not spec.looks_missing(text)
     ]
     return len(counts) > CLASSES_MAX and sum(counts) - len(counts) >= REPEATS_MIN * len(table)
 
