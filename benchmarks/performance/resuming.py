@@ -7,7 +7,7 @@ import argparse
 import shutil
 import signal
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from time import process_time
@@ -18,7 +18,7 @@ import tclearn
 from tclearn.fl import kept_work
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.simulation.coalition import baselines
-from tclearn.simulation.runs.writing.resuming import open_resumable
+from tclearn.simulation.runs.writing.resuming import has_ended, open_resumable
 from tclearn.simulation.runs.writing.running import resume_from
 
 CNN = {"hospitals": 4, "data": {"source": "scanners"}, "model": "cnn", "proof": {"norm_bound": 3}}
@@ -33,6 +33,8 @@ CASES: dict[str, dict[str, Any]] = {
     },
 }
 COLUMNS = ("run", "whole", "of that keeping", "resumed at 90 %", "kept work", "finished run")
+ATTEMPTS_MAX = 5
+"""A run may be a tenth faster than the one that was timed, and then ends before its kill."""
 
 
 @contextmanager
@@ -62,7 +64,7 @@ def timing_keeping() -> Iterator[list[float]]:
 
 @contextmanager
 def copying_after(cpu_s: float, run: Path, copy: Path) -> Iterator[None]:
-    """Copy a run after some CPU time, and then stop it."""
+    """Copy a run after some CPU time, and then stop it; a faster run leaves no copy."""
 
     def kill(*_: object) -> None:
         shutil.copytree(run, copy)
@@ -71,12 +73,10 @@ def copying_after(cpu_s: float, run: Path, copy: Path) -> Iterator[None]:
     signal.signal(signal.SIGPROF, kill)
     signal.setitimer(signal.ITIMER_PROF, cpu_s)
     try:
-        yield
-    except SystemExit:
-        return
+        with suppress(SystemExit):
+            yield
     finally:
         signal.setitimer(signal.ITIMER_PROF, 0)
-    raise RuntimeError("the run ended before its kill; measure again")
 
 
 def count_megabytes(folder: Path) -> str:
@@ -85,8 +85,8 @@ def count_megabytes(folder: Path) -> str:
     return f"{size_bytes / 1e6:.1f} MB"
 
 
-def measure(scenario: dict[str, Any], folder: Path) -> list[str]:
-    """Return the cells of one row of the table."""
+def measure(scenario: dict[str, Any], folder: Path) -> list[str] | None:
+    """Return the cells of one row of the table; None if the kill came too late."""
     short = {"rounds": 1, "training": scenario["training"]}
     tclearn.run(scenario | short, folder / "warm-up", workers=1)
     with timing_keeping() as keeping_s:
@@ -95,6 +95,8 @@ def measure(scenario: dict[str, Any], folder: Path) -> list[str]:
         whole_s = process_time() - start_s
     with copying_after(0.9 * whole_s, folder / "killed", folder / "copy"):
         tclearn.run(scenario, folder / "killed", workers=1)
+    if not (folder / "copy").exists() or has_ended(folder / "copy"):
+        return None
     kept = count_megabytes(folder / "copy" / "unfinished")
     start_s = process_time()
     with open_resumable(folder / "copy", None) as resumable:
@@ -104,6 +106,15 @@ def measure(scenario: dict[str, Any], folder: Path) -> list[str]:
         raise RuntimeError("the resumed run has another trace")
     shares = (f"{100 * sum(keeping_s) / whole_s:.1f} %", f"{100 * resumed_s / whole_s:.0f} %")
     return [f"{whole_s:.1f} s", *shares, kept, count_megabytes(whole.path)]
+
+
+def measure_until_killed(scenario: dict[str, Any]) -> list[str]:
+    """Return the first measurement whose run was killed before its end."""
+    for _ in range(ATTEMPTS_MAX):
+        with TemporaryDirectory() as folder:
+            if cells := measure(scenario, Path(folder)):
+                return cells
+    raise RuntimeError("each run ended before its kill; measure on an idle machine")
 
 
 def main() -> None:
@@ -116,9 +127,8 @@ def main() -> None:
     for name, keys in CASES.items():
         scenario = {"scenario": "resuming", "rounds": options.rounds, **keys}
         # A new process would have no baselines in its cache.
-        with TemporaryDirectory() as folder, patch.object(baselines, "_make_cache_key") as key:
-            key.return_value = None
-            print(f"| {name} | {' | '.join(measure(scenario, Path(folder)))} |", flush=True)
+        with patch.object(baselines, "_make_cache_key", return_value=None):
+            print(f"| {name} | {' | '.join(measure_until_killed(scenario))} |", flush=True)
 
 
 if __name__ == "__main__":
