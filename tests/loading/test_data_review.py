@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+from PIL import Image
 
 import tclearn
 from tclearn.config.errors import DataMismatchError
@@ -106,6 +107,61 @@ def test_repeated_ids_that_cannot_be_read_stop_the_check_and_the_run(frame):
     assert {stop.partition(":")[0] for stop in check.stops} == {"mrn"}
     confirmed = inspect_data_file("t.csv", ["data.label=y", "data.confirmed=[mrn]"])
     review(parse(confirmed.first_scenario, "s.yaml"))
+
+
+def check_table(*settings, source="t.csv"):
+    return inspect_data_file(source, ["data.label=y", *settings])
+
+
+@pytest.mark.parametrize("others", [{}, {"id": ROWS}])
+def test_the_check_declares_dropped_ids_that_group_the_rows(others):
+    save(table(mrn=TEXT_IDS, **others))
+    generated = parse(check_table("data.columns.drop=[mrn]").first_scenario, "s.yaml")
+    assert generated.data.patient == "mrn"
+    assert read_data(generated.data).feature_names == ("age", "pulse")
+    review(generated)
+
+
+@pytest.mark.parametrize(("whose", "name"), [(ROWS, "mrn"), (WHO, "k")])
+def test_a_duplicate_among_other_ids_hides_no_patients(whose, name):
+    frame = table(whose, subject_id=ROWS.clip(1), **{name: TEXT_IDS})
+    with pytest.raises(DataMismatchError, match=repr(name)):
+        review(save(frame, f"columns: {{drop: [subject_id, {name}]}}"))
+    assert parse(check_table().first_scenario, "s.yaml").data.patient == name
+
+
+@pytest.mark.parametrize(("whose", "name"), [(ROWS, "mrn"), (WHO, "k")])
+def test_the_check_stops_for_ids_that_contradict_each_other(whose, name):
+    save(table(whose, subject_id=ROWS % (COUNT - 1), **{name: TEXT_IDS}))
+    assert [stop.partition(":")[0] for stop in check_table().stops] == [name]
+    for setting, patient in [
+        (f"data.confirmed=[{name}]", "subject_id"),
+        ("data.patient=subject_id", "subject_id"),
+        (f"data.patient={name}", name),
+    ]:
+        assert parse(check_table(setting).first_scenario, "s.yaml").data.patient == patient
+
+
+def test_ids_that_one_file_lacks_stop_the_check_and_the_run():
+    frame = table(id=ROWS, mrn=TEXT_IDS)
+    frame[:300].drop(columns="mrn").to_csv("a.csv", index=False)
+    frame[300:].to_csv("b.csv", index=False)
+    stops = check_table(source=["a.csv", "b.csv"]).stops
+    assert [stop.partition(":")[0] for stop in stops] == ["mrn"]
+    data = "{source: {a: a.csv, b: b.csv}, label: y, columns: {drop: [id, mrn]}}"
+    with pytest.raises(DataMismatchError, match="'mrn'"):
+        review(parse(f"scenario: s\ndata: {data}\n", "s.yaml"))
+
+
+def test_a_table_of_images_lists_the_stop_for_unreadable_ids():
+    for row in ROWS:
+        Image.new("L", (8, 8), int(row) % 256).save(f"{row}.png")
+    paths = [f"{row}.png" for row in ROWS]
+    save(table(image=paths, mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150]))
+    check = check_table()
+    assert check.dataset.image_shape
+    assert not check.first_scenario
+    assert [stop.partition(":")[0] for stop in check.stops] == ["mrn"]
 
 
 def test_unreadable_ids_yield_to_a_column_that_groups_the_rows():

@@ -256,7 +256,9 @@ def test_patients_with_several_rows_need_their_id_in_every_file():
     save_table(patients(2), "b.csv")
     with pytest.raises(DataError, match=r"'patient_id'.*b\.csv lacks it"):
         start(["a.csv", "b.csv"])
-    assert start(["a.csv", "b.csv"], "data.columns.drop=[patient_id]")[1].data.patient is None
+    drop = "data.columns.drop=[patient_id]"
+    assert called("data", "check", "a.csv", "b.csv", "--set", drop)[0] == 2
+    assert start(["a.csv", "b.csv"], drop, "data.confirmed=[patient_id]")[1].data.patient is None
 
 
 def test_a_copy_and_a_test_set_are_not_silently_taken_for_sites():

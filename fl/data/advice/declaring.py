@@ -47,7 +47,7 @@ def declare_findings(
 ) -> SettledTable:
     """Add the declarations of a table's findings to its rules.
 
-    A declaration with which the table cannot be read becomes a stop.
+    A declaration that has an obstacle, or with which the table cannot be read, becomes a stop.
 
     Args:
         spec: The rules so far.
@@ -83,12 +83,16 @@ def declare_findings(
             break
         dictionary = build_dictionary(dataset, table.files, spec, confirmed)
 
-    findings = tuple(_stop_if_refused(finding, refusals) for finding in dictionary.findings)
+    findings = stop_refused(dictionary.findings, given, refusals)
     return SettledTable(spec, dataset, replace(dictionary, findings=findings), tuple(made))
 
 
 def list_declarations(findings: Iterable[Finding], given: TableSpec) -> Iterator[Declared]:
-    """Yield the declarations that do not contradict the user's."""
+    """Yield the declarations that have no obstacle, and do not contradict the user's."""
+    return (entry for entry in _list_wanted(findings, given) if not entry[1].obstacle)
+
+
+def _list_wanted(findings: Iterable[Finding], given: TableSpec) -> Iterator[Declared]:
     kept = list_kept_features(given)
     for finding in findings:
         effect = finding.effect
@@ -101,6 +105,14 @@ def list_declarations(findings: Iterable[Finding], given: TableSpec) -> Iterator
 def list_kept_features(given: TableSpec) -> set[str]:
     """Return the columns that the user's own rules describe as features."""
     return {*given.categories, *given.limits, *given.units, *given.dates}
+
+
+def stop_refused(
+    findings: Sequence[Finding], given: TableSpec, refusals: dict[Declared, str]
+) -> tuple[Finding, ...]:
+    """Make stops of the findings whose declarations have an obstacle, or one of the `refusals`."""
+    obstacles = {entry: entry[1].obstacle for entry in _list_wanted(findings, given)} | refusals
+    return tuple(_stop_if_refused(finding, obstacles) for finding in findings)
 
 
 def _stop_if_refused(finding: Finding, refusals: dict[Declared, str]) -> Finding:

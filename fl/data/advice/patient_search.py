@@ -6,38 +6,27 @@
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
-from typing import Final, NamedTuple
+from typing import Final
 
 import numpy as np
 
 from ...errors import DataError
-from ...readers.cells import read_names
 from ...readers.dates import looks_like_date
 from ...readers.names import Names, concatenate_names
 from ...readers.table import Table
 from ...readers.text import fold_text
 from ..columns import drop_incomplete_rows, strip_file_name
-from ..dataset import Dataset, Measurements
-from ..findings import STOP, Declaration, Finding
-from ..roles import read_patients, read_sites
+from ..dataset import Dataset, Labels, Measurements
+from ..findings import REMARK, Declaration, Finding
 from ..spec import TableSpec
 from ..targets import read_values
 from ..traits import COLUMNS_MAX
-from .id_inference import REPEATS_MIN, ROWS_MAX, find_patient_column
-from .role_names import find_patient_columns, find_site_columns
-from .target_inference import CLASSES_MAX, has_few_values
+from .id_inference import REPEATS_MIN, ROWS_MAX, find_patient_column, report_patient_ids
+from .named_ids import count_patients, has_repeated_ids, with_undeclared_gaps
+from .role_names import find_site_columns
+from .target_inference import CLASSES_MAX
 
 _LAST_COLUMNS_MAX: Final = 20
-
-
-class NamedPatients(NamedTuple):
-    """What the names of a table's columns show about its patients."""
-
-    spec: TableSpec
-    """The rules, with the column of ids if there is one."""
-    patient_count: int
-    stop: Finding | None = None
-    """An unreadable column whose ids repeat, if no other column groups the rows."""
 
 
 def find_undeclared_patients(
@@ -57,92 +46,84 @@ def find_undeclared_patients(
         confirmed: The names in `data.confirmed`.
         kept: The columns that the user has described as features, so only a name makes them ids.
     """
-    roles = {*spec.outcomes, *spec.test, *spec.public, spec.site, spec.image, spec.mask}
-    names = [name for name in list_unconfirmed(table.names, confirmed) if name not in roles]
-    # A dropped column need not declare its missing values, which would make it unreadable as ids.
-    gaps = {name: _list_gaps(table, name, spec) for name in find_patient_columns(names)}
-    lenient = replace(spec, missing_where={**spec.missing_where, **gaps})
-    named, count, stop = find_patients_by_name(table, names, lenient, [])
-    if named.patient and count <= (1 - REPEATS_MIN) * len(dataset):
-        return named.patient, f"its {len(dataset)} rows have {count} ids"
-
     tables = [drop_incomplete_rows(file, spec) for file in table.files]
     # `data check` takes these for the sites, so they are neither ids nor a patient's traits.
     sites = find_site_columns(table.names)
     searched = [name for name in tables[0].names if name not in sites]
     columns = list_searched_columns(dataset, searched, read_other_columns(dataset, tables, spec))
-    for finding in find_patients_by_values(dataset, columns, roles):
-        is_open = finding.name in names and finding.name not in kept
-        if is_open and isinstance(finding.effect, Declaration):
+    for finding in find_patients(dataset, tables, spec, columns, confirmed=confirmed, kept=kept):
+        if isinstance(finding.effect, Declaration) and list_unconfirmed([finding.name], confirmed):
             return finding.name, finding.effect.reason
-    return None if stop is None else (stop.name, "its ids repeat")
+    return None
 
 
-def _list_gaps(table: Table, name: str, spec: TableSpec) -> tuple[str, ...]:
-    """The column's declared markers of missing values, and the usual ones that it holds."""
-    undeclared = filter(spec.looks_missing, read_names(table.cells(name), spec.gaps(name)).texts)
-    return (*spec.missing_where.get(name, ()), "", *undeclared)
+def find_patients(
+    dataset: Dataset,
+    tables: Sequence[Table],
+    spec: TableSpec,
+    columns: dict[str, Measurements],
+    *,
+    confirmed: Sequence[str],
+    kept: Container[str] = (),
+) -> Iterator[Finding]:
+    """Look for a column that groups the rows by patient, unless a declared one does so.
+
+    A declared column whose ids hardly repeat may number the rows, with a few duplicates.
+
+    Args:
+        tables: The files of `dataset`, without the rows that it leaves out.
+        columns: Their `list_searched_columns`.
+        confirmed: The names in `data.confirmed`.
+        kept: The columns that only a name makes ids.
+    """
+    if dataset.patients is not None and _are_grouped(len(np.unique(dataset.patients)), dataset):
+        return
+    roles = {*spec.outcomes, *spec.test, *spec.public, spec.site, spec.patient}
+    roles |= {spec.image, spec.mask}
+    every_name = dict.fromkeys(name for table in tables for name in table.names)
+    names = [name for name in list_unconfirmed(every_name, confirmed) if name not in roles]
+
+    def report(name: str, reason: str) -> Finding:
+        is_split = name in columns and _splits_patients(columns[name], dataset.patients)
+        obstacle = f"rows with the same {spec.patient!r} are split" if is_split else ""
+        return report_patient_ids(name, Declaration("patient", reason, obstacle=obstacle))
+
+    unreadable = []
+    lenient = with_undeclared_gaps(tables, names, spec)
+    for name, count in count_patients(tables, names, lenient, dataset.sites, dataset.site_names):
+        if not isinstance(count, DataError):
+            if count > CLASSES_MAX and _are_grouped(count, dataset):
+                yield report(name, f"its {len(dataset)} rows have {count} ids")
+                return
+        elif has_repeated_ids(tables, name, lenient):
+            obstacle = strip_file_name(tables[0], count) if len(tables) == 1 else str(count)
+            unreadable.append((name, Declaration("patient", "its ids repeat", obstacle=obstacle)))
+    for finding in _find_patients_by_values(dataset, columns, roles):
+        if finding.name in kept or not isinstance(finding.effect, Declaration):
+            yield replace(finding, effect=REMARK)
+            continue
+        yield report(finding.name, finding.effect.reason)
+        if finding.name in names:
+            return
+    yield from (report_patient_ids(*entry) for entry in unreadable[:1])
+
+
+def _are_grouped(patient_count: int, dataset: Dataset) -> bool:
+    return patient_count <= (1 - REPEATS_MIN) * len(dataset)
+
+
+def _splits_patients(ids: Measurements, patients: Labels | None) -> bool:
+    """Whether a patient has several of the `ids`, which are those of the leading rows."""
+    if patients is None:
+        return False
+    order = np.argsort(patients[: len(ids)])
+    return bool(((np.diff(patients[order]) == 0) & (np.diff(ids[order]) != 0)).any())
 
 
 def list_unconfirmed(names: Iterable[str], confirmed: Iterable[str]) -> list[str]:
     """Return the columns that `data.confirmed` does not name, in any letter case."""
     answered = set(map(fold_text, confirmed))
     return [name for name in names if fold_text(name) not in answered]
-
-
-def find_patients_by_name(
-    table: Table, names: Sequence[str], spec: TableSpec, remarks: list[str]
-) -> NamedPatients:
-    """Declare the column among `names` that is named like patient ids, and count the patients.
-
-    A column that cannot be read as ids is dropped, with a remark.
-    """
-    unique_id_column, stop = None, None
-    for name in _rank_patient_columns(table, names, spec):
-        if unique_id_column and has_few_values(table, name, spec):
-            break
-        tried, complete = replace(spec, patient=name), drop_incomplete_rows(table, spec)
-        try:
-            patients, _ = read_patients(complete.files, tried, *read_sites(complete.by_site, tried))
-        except DataError as error:
-            problem = strip_file_name(table, error)
-            remarks.append(f"{name!r} is left out: {problem}")
-            spec = replace(spec, drop=(*spec.drop, name))
-            if stop is None and _has_repeated_ids(complete, name, spec):
-                stop = Finding(name, f"its ids repeat, but cannot be read: {problem}", STOP)
-            continue
-        count = 0 if patients is None else len(np.unique(patients))
-        if CLASSES_MAX < count < len(complete):
-            return NamedPatients(tried, count)
-        if count > CLASSES_MAX:  # it may number the rows, beside a column that groups them
-            unique_id_column = unique_id_column or name
-    return NamedPatients(replace(spec, patient=unique_id_column), len(table), stop)
-
-
-def _has_repeated_ids(table: Table, name: str, spec: TableSpec) -> bool:
-    """Whether ids often repeat within the files; equal rounded ids may be one patient too."""
-    counts = [
-        count
-        for file in table.files
-        for text, count in read_names(file.cells(name), spec.gaps(name)).counts().items()
-        if not spec.looks_missing(text)
-    ]
-    return len(counts) > CLASSES_MAX and sum(counts) - len(counts) >= REPEATS_MIN * len(table)
-
-
-def _rank_patient_columns(table: Table, names: Sequence[str], spec: TableSpec) -> list[str]:
-    """Return the columns that may identify patients, with those of few values last.
-
-    A study's name or a flag occurs at every site, and would pass for ids that restart at each.
-    """
-    many, few = [], []
-    for name in find_patient_columns(names):
-        texts = read_names(table.cells(name), spec.gaps(name)).texts
-        if len(texts) > CLASSES_MAX:
-            many.append(name)
-        elif len(texts) > 2 and all(text[-1].isdigit() for text in texts):
-            few.append(name)
-    return [*many, *few]
 
 
 def read_other_columns(
@@ -173,12 +154,9 @@ def list_searched_columns(
     return columns
 
 
-def find_patients_by_values(
+def _find_patients_by_values(
     dataset: Dataset, columns: dict[str, Measurements], assigned: Container[str | None]
 ) -> Iterator[Finding]:
-    """Look for a column of patient ids, unless a declared one already groups the rows."""
-    if dataset.patients is not None and len(np.unique(dataset.patients)) < len(dataset):
-        return
     features = dict.fromkeys(_list_features(dataset))
     # In a wide table, the ids are at either end, or are no feature because they are text.
     first, last = islice(columns, COLUMNS_MAX), islice(reversed(columns), _LAST_COLUMNS_MAX)

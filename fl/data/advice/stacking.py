@@ -83,7 +83,8 @@ def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]
             if any(count > 1 for file_ids in ids for count in file_ids.counts().values()):
                 raise DataError(
                     f"{name!r} seems to keep each patient's rows together, but {reasons[name]}; "
-                    "give it one name in all files, or list it under data.columns.drop"
+                    "give it one name in all files or, if it is no patient's id, list it under "
+                    "data.columns.drop and data.confirmed"
                 )
     return reasons
 
