@@ -118,36 +118,50 @@ def test_the_check_declares_dropped_ids_that_group_the_rows(others):
     save(table(mrn=TEXT_IDS, **others))
     generated = parse(check_table("data.columns.drop=[mrn]").first_scenario, "s.yaml")
     assert generated.data.patient == "mrn"
+    assert sorted(generated.data.columns.drop) == [*others, "mrn"]
     assert read_data(generated.data).feature_names == ("age", "pulse")
     review(generated)
 
 
+def list_stops(*settings, source="t.csv"):
+    return [stop.partition(":")[0] for stop in check_table(*settings, source=source).stops]
+
+
+def find_patient(*settings):
+    return parse(check_table(*settings).first_scenario, "s.yaml").data.patient
+
+
+@pytest.mark.parametrize("subjects", [ROWS.clip(1), ROWS % (COUNT - 1)])
 @pytest.mark.parametrize(("whose", "name"), [(ROWS, "mrn"), (WHO, "k")])
-def test_a_duplicate_among_other_ids_hides_no_patients(whose, name):
-    frame = table(whose, subject_id=ROWS.clip(1), **{name: TEXT_IDS})
+def test_a_duplicate_among_other_ids_hides_no_patients(subjects, whose, name):
+    frame = table(whose, subject_id=subjects, **{name: TEXT_IDS})
     with pytest.raises(DataMismatchError, match=repr(name)):
         review(save(frame, f"columns: {{drop: [subject_id, {name}]}}"))
-    assert parse(check_table().first_scenario, "s.yaml").data.patient == name
+    assert list_stops() == [name]
+    assert find_patient(f"data.confirmed=[{name}]") == "subject_id"
+    assert find_patient("data.patient=subject_id") == "subject_id"
+    assert find_patient(f"data.patient={name}") == name
 
 
-@pytest.mark.parametrize(("whose", "name"), [(ROWS, "mrn"), (WHO, "k")])
-def test_the_check_stops_for_ids_that_contradict_each_other(whose, name):
-    save(table(whose, subject_id=ROWS % (COUNT - 1), **{name: TEXT_IDS}))
-    assert [stop.partition(":")[0] for stop in check_table().stops] == [name]
-    for setting, patient in [
-        (f"data.confirmed=[{name}]", "subject_id"),
-        ("data.patient=subject_id", "subject_id"),
-        (f"data.patient={name}", name),
-    ]:
-        assert parse(check_table(setting).first_scenario, "s.yaml").data.patient == patient
+def test_dropped_ids_of_stays_hide_no_patients():
+    save(table(WHO, case_id=ROWS // 2, k=TEXT_IDS))
+    drop = "data.columns.drop=[case_id]"
+    assert list_stops(drop) == ["case_id", "k"]
+    assert find_patient(drop, "data.confirmed=[case_id]") == "k"
+
+
+@pytest.mark.parametrize("name", ["study_id", "patient_name"])
+@pytest.mark.parametrize("patients", [ROWS, ROWS.clip(1)])
+def test_a_weaker_name_is_no_rival_to_patient_ids(patients, name):
+    save(table(patient_id=patients, **{name: ROWS % 40}))
+    assert find_patient(f"data.columns.drop=[{name}]") == "patient_id"
 
 
 def test_ids_that_one_file_lacks_stop_the_check_and_the_run():
     frame = table(id=ROWS, mrn=TEXT_IDS)
     frame[:300].drop(columns="mrn").to_csv("a.csv", index=False)
     frame[300:].to_csv("b.csv", index=False)
-    stops = check_table(source=["a.csv", "b.csv"]).stops
-    assert [stop.partition(":")[0] for stop in stops] == ["mrn"]
+    assert list_stops(source=["a.csv", "b.csv"]) == ["mrn"]
     data = "{source: {a: a.csv, b: b.csv}, label: y, columns: {drop: [id, mrn]}}"
     with pytest.raises(DataMismatchError, match="'mrn'"):
         review(parse(f"scenario: s\ndata: {data}\n", "s.yaml"))

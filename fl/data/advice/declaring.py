@@ -129,7 +129,8 @@ def apply_declarations(
     for name, declaration in batch:
         match declaration.key:
             case "patient":  # an id that was found by its name has turned out to number the rows
-                drop = _without((*spec.drop, *filter(None, [spec.patient])), name)
+                drop = spec.drop if name in given.drop else _without(spec.drop, name)
+                drop = tuple(dict.fromkeys((*drop, *filter(None, [spec.patient]))))
                 spec = replace(_without_rules(spec, name), patient=name, drop=drop)
             case "columns.drop":
                 where = {key: codes for key, codes in spec.missing_where.items() if key != name}

@@ -16,14 +16,14 @@ from ...readers.names import Names, concatenate_names
 from ...readers.table import Table
 from ...readers.text import fold_text
 from ..columns import drop_incomplete_rows, strip_file_name
-from ..dataset import Dataset, Labels, Measurements
+from ..dataset import Dataset, Measurements
 from ..findings import REMARK, Declaration, Finding
 from ..spec import TableSpec
 from ..targets import read_values
 from ..traits import COLUMNS_MAX
 from .id_inference import REPEATS_MIN, ROWS_MAX, find_patient_column, report_patient_ids
 from .named_ids import count_patients, has_repeated_ids, with_undeclared_gaps
-from .role_names import find_site_columns
+from .role_names import find_site_columns, names_person_id
 from .target_inference import CLASSES_MAX
 
 _LAST_COLUMNS_MAX: Final = 20
@@ -66,9 +66,10 @@ def find_patients(
     confirmed: Sequence[str],
     kept: Container[str] = (),
 ) -> Iterator[Finding]:
-    """Look for a column that groups the rows by patient, unless a declared one does so.
+    """Look for columns that group the rows by patient, unless a declared one does so.
 
-    A declared column whose ids hardly repeat may number the rows, with a few duplicates.
+    A declared column whose ids hardly repeat may number the rows, with a few duplicates, or belong
+    to patients of whom a few came again. Only the user can choose between two columns that repeat.
 
     Args:
         tables: The files of `dataset`, without the rows that it leaves out.
@@ -76,48 +77,50 @@ def find_patients(
         confirmed: The names in `data.confirmed`.
         kept: The columns that only a name makes ids.
     """
-    if dataset.patients is not None and _are_grouped(len(np.unique(dataset.patients)), dataset):
+    declared_count = len(dataset if dataset.patients is None else np.unique(dataset.patients))
+    if _are_grouped(declared_count, dataset):
         return
     roles = {*spec.outcomes, *spec.test, *spec.public, spec.site, spec.patient}
     roles |= {spec.image, spec.mask}
     every_name = dict.fromkeys(name for table in tables for name in table.names)
     names = [name for name in list_unconfirmed(every_name, confirmed) if name not in roles]
+    named = dict(_find_patients_by_name(dataset, tables, spec, names))
+    found = {name: entry for name, entry in named.items() if not entry.obstacle}
+    for finding in _find_patients_by_values(dataset, columns, roles):
+        is_open = finding.name in names and finding.name not in kept
+        if is_open and isinstance(finding.effect, Declaration):
+            found.setdefault(finding.name, finding.effect)
+        elif finding.name not in found:
+            yield replace(finding, effect=REMARK) if finding.name in kept else finding
 
-    def report(name: str, reason: str) -> Finding:
-        is_split = name in columns and _splits_patients(columns[name], dataset.patients)
-        obstacle = f"rows with the same {spec.patient!r} are split" if is_split else ""
-        return report_patient_ids(name, Declaration("patient", reason, obstacle=obstacle))
+    repeating = [spec.patient, *found] if declared_count < len(dataset) else [*found]
+    for name, declaration in (found or named).items():
+        rival = next((other for other in repeating if other != name), None)
+        choice = f"rows with the same {rival!r} may be split, so choose one" if rival else ""
+        yield report_patient_ids(
+            name, replace(declaration, obstacle=declaration.obstacle or choice)
+        )
 
-    unreadable = []
+
+def _find_patients_by_name(
+    dataset: Dataset, tables: Sequence[Table], spec: TableSpec, names: Sequence[str]
+) -> Iterator[tuple[str, Declaration]]:
+    """Yield the unreadable columns whose ids repeat, up to a readable one that groups the rows."""
+    if spec.patient and names_person_id(spec.patient):
+        names = [*filter(names_person_id, names)]
     lenient = with_undeclared_gaps(tables, names, spec)
     for name, count in count_patients(tables, names, lenient, dataset.sites, dataset.site_names):
         if not isinstance(count, DataError):
             if count > CLASSES_MAX and _are_grouped(count, dataset):
-                yield report(name, f"its {len(dataset)} rows have {count} ids")
+                yield name, Declaration("patient", f"its {len(dataset)} rows have {count} ids")
                 return
         elif has_repeated_ids(tables, name, lenient):
             obstacle = strip_file_name(tables[0], count) if len(tables) == 1 else str(count)
-            unreadable.append((name, Declaration("patient", "its ids repeat", obstacle=obstacle)))
-    for finding in _find_patients_by_values(dataset, columns, roles):
-        if finding.name in kept or not isinstance(finding.effect, Declaration):
-            yield replace(finding, effect=REMARK)
-            continue
-        yield report(finding.name, finding.effect.reason)
-        if finding.name in names:
-            return
-    yield from (report_patient_ids(*entry) for entry in unreadable[:1])
+            yield name, Declaration("patient", "its ids repeat", obstacle=obstacle)
 
 
 def _are_grouped(patient_count: int, dataset: Dataset) -> bool:
     return patient_count <= (1 - REPEATS_MIN) * len(dataset)
-
-
-def _splits_patients(ids: Measurements, patients: Labels | None) -> bool:
-    """Whether a patient has several of the `ids`, which are those of the leading rows."""
-    if patients is None:
-        return False
-    order = np.argsort(patients[: len(ids)])
-    return bool(((np.diff(patients[order]) == 0) & (np.diff(ids[order]) != 0)).any())
 
 
 def list_unconfirmed(names: Iterable[str], confirmed: Iterable[str]) -> list[str]:

@@ -10,10 +10,11 @@ _SITES: Final = (
     *("site", "hospital", "clinic", "centre", "center", "institution", "institute", "facility"),
     *("hosp", "klinik", "standort", "zentrum", "hopital", "centro", "ziekenhuis"),
 )
-_PATIENTS: Final = (
+_PERSONS: Final = (
     *("patient", "usubjid", "subject", "subj", "participant", "person", "mrn", "pid", "ptid"),
-    *("pat", "patienten", "paciente", "paziente", "rid", "case", "id"),
+    *("pat", "patienten", "paciente", "paziente", "rid"),
 )
+_PATIENTS: Final = (*_PERSONS, "case", "id")
 _IDENTIFYING: Final = (
     *("id", "identifier", "no", "nr", "nbr", "num", "number", "nummer", "code", "name"),
     *("unique", "study", "record"),
@@ -37,6 +38,11 @@ def find_patient_columns(names: Sequence[str]) -> list[str]:
     """Return the columns that are named like a patient's id, the likeliest first."""
     # A patient may have several stays, so the id of a stay is the last resort.
     return [*_find_named(names, _PATIENTS), *filter(_names_stay, names)]
+
+
+def names_person_id(name: str) -> bool:
+    """Whether a name promises one value per person, unlike `id`, `case_no` or `patient_name`."""
+    return bool(_find_named([name], _PERSONS)) and "name" not in _split_joined(name)
 
 
 def is_name_of_site(text: str) -> bool:
