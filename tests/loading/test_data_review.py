@@ -152,9 +152,24 @@ def test_dropped_ids_of_stays_hide_no_patients():
 
 @pytest.mark.parametrize("name", ["study_id", "patient_name"])
 @pytest.mark.parametrize("patients", [ROWS, ROWS.clip(1)])
-def test_a_weaker_name_is_no_rival_to_patient_ids(patients, name):
-    save(table(patient_id=patients, **{name: ROWS % 40}))
-    assert find_patient(f"data.columns.drop=[{name}]") == "patient_id"
+@pytest.mark.parametrize("declared", ["patient_id", "id"])
+def test_a_vague_name_is_no_rival_to_declared_ids(declared, patients, name):
+    save(table(**{declared: patients, name: ROWS % 40}))
+    assert find_patient(f"data.columns.drop=[{name}]") == declared
+
+
+@pytest.mark.parametrize(
+    ("others", "name", "stops"),
+    [
+        ({"hadm_id": ROWS // 2, **describe(ROWS // 2)}, "mrn", ["mrn", "hadm_id"]),
+        ({"subject_id": ROWS}, "id", ["id"]),
+    ],
+)
+def test_no_other_column_hides_unreadable_ids(others, name, stops):
+    frame = table(site=[1, *ROWS[1:] // 150], **others, **{name: TEXT_IDS})
+    with pytest.raises(DataMismatchError, match=repr(name)):
+        review(save(frame, f"site: site, columns: {{drop: [{name}]}}"))
+    assert list_stops() == stops
 
 
 def test_ids_that_one_file_lacks_stop_the_check_and_the_run():
@@ -167,11 +182,12 @@ def test_ids_that_one_file_lacks_stop_the_check_and_the_run():
         review(parse(f"scenario: s\ndata: {data}\n", "s.yaml"))
 
 
-def test_a_table_of_images_lists_the_stop_for_unreadable_ids():
+@pytest.mark.parametrize("traits", [{}, describe(WHO)])
+def test_a_table_of_images_lists_the_stop_for_unreadable_ids(traits):
     for row in ROWS:
         Image.new("L", (8, 8), int(row) % 256).save(f"{row}.png")
     paths = [f"{row}.png" for row in ROWS]
-    save(table(image=paths, mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150]))
+    save(table(image=paths, mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150], **traits))
     check = check_table()
     assert check.dataset.image_shape
     assert not check.first_scenario

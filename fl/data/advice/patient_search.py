@@ -84,8 +84,11 @@ def find_patients(
     roles |= {spec.image, spec.mask}
     every_name = dict.fromkeys(name for table in tables for name in table.names)
     names = [name for name in list_unconfirmed(every_name, confirmed) if name not in roles]
-    named = dict(_find_patients_by_name(dataset, tables, spec, names))
-    found = {name: entry for name, entry in named.items() if not entry.obstacle}
+    has_repeats = declared_count < len(dataset)
+    # Ids that repeat, however rarely, are likelier than a column with a vague name.
+    likely = [*filter(names_person_id, names)] if has_repeats else names
+    named = _find_patients_by_name(dataset, tables, spec, likely)
+    found = dict(sorted(named, key=lambda entry: bool(entry[1].obstacle)))  # a run names the first
     for finding in _find_patients_by_values(dataset, columns, roles):
         is_open = finding.name in names and finding.name not in kept
         if is_open and isinstance(finding.effect, Declaration):
@@ -93,25 +96,27 @@ def find_patients(
         elif finding.name not in found:
             yield replace(finding, effect=REMARK) if finding.name in kept else finding
 
-    repeating = [spec.patient, *found] if declared_count < len(dataset) else [*found]
-    for name, declaration in (found or named).items():
+    repeating = [spec.patient, *found] if has_repeats else [*found]
+    for name, declaration in found.items():
         rival = next((other for other in repeating if other != name), None)
         choice = f"rows with the same {rival!r} may be split, so choose one" if rival else ""
-        yield report_patient_ids(
-            name, replace(declaration, obstacle=declaration.obstacle or choice)
-        )
+        obstacle = declaration.obstacle or choice
+        yield report_patient_ids(name, replace(declaration, obstacle=obstacle))
 
 
 def _find_patients_by_name(
     dataset: Dataset, tables: Sequence[Table], spec: TableSpec, names: Sequence[str]
 ) -> Iterator[tuple[str, Declaration]]:
-    """Yield the unreadable columns whose ids repeat, up to a readable one that groups the rows."""
-    if spec.patient and names_person_id(spec.patient):
-        names = [*filter(names_person_id, names)]
+    """Yield the unreadable columns whose ids repeat, up to a readable one that groups the rows.
+
+    Beside declared ids, a readable column is one that the user has dropped or described, so a vague
+    name is no reason to prefer it.
+    """
     lenient = with_undeclared_gaps(tables, names, spec)
     for name, count in count_patients(tables, names, lenient, dataset.sites, dataset.site_names):
         if not isinstance(count, DataError):
-            if count > CLASSES_MAX and _are_grouped(count, dataset):
+            is_likely = spec.patient is None or names_person_id(name)
+            if is_likely and count > CLASSES_MAX and _are_grouped(count, dataset):
                 yield name, Declaration("patient", f"its {len(dataset)} rows have {count} ids")
                 return
         elif has_repeated_ids(tables, name, lenient):
