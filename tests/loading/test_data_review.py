@@ -150,6 +150,17 @@ def test_dropped_ids_of_stays_hide_no_patients():
     assert find_patient(drop, "data.confirmed=[case_id]") == "k"
 
 
+def test_ids_of_stays_do_not_stand_in_for_dropped_or_unreadable_patient_ids():
+    drop = "data.columns.drop=[mrn]"
+    save(table(case_id=WHO, mrn=TEXT_IDS))
+    assert find_patient(drop) == "case_id"  # both group the rows alike
+    frame = table(case_id=(ROWS + 1) // 2, mrn=TEXT_IDS)
+    save(frame)
+    assert list_stops(drop) == ["mrn"]
+    save(frame.assign(site=[1, *(ROWS[1:] - 1) // 150]))
+    assert list_stops() == ["mrn"]
+
+
 @pytest.mark.parametrize("name", ["study_id", "patient_name"])
 @pytest.mark.parametrize("patients", [ROWS, ROWS.clip(1)])
 @pytest.mark.parametrize("declared", ["patient_id", "id"])

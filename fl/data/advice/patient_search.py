@@ -66,10 +66,10 @@ def find_patients(
     confirmed: Sequence[str],
     kept: Container[str] = (),
 ) -> Iterator[Finding]:
-    """Look for columns that group the rows by patient, unless a declared one does so.
+    """Look for columns that group the rows by patient, unless a declared one clearly does so.
 
-    A declared column whose ids hardly repeat may number the rows, with a few duplicates, or belong
-    to patients of whom a few came again. Only the user can choose between two columns that repeat.
+    Declared ids that hardly repeat may number the rows, and those with a vague name may be of
+    stays. Only the user can choose between two columns that repeat.
 
     Args:
         tables: The files of `dataset`, without the rows that it leaves out.
@@ -78,7 +78,8 @@ def find_patients(
         kept: The columns that only a name makes ids.
     """
     declared_count = len(dataset if dataset.patients is None else np.unique(dataset.patients))
-    if _are_grouped(declared_count, dataset):
+    is_grouped = _are_grouped(declared_count, dataset)
+    if is_grouped and names_person_id(spec.patient or ""):
         return
     roles = {*spec.outcomes, *spec.test, *spec.public, spec.site, spec.patient}
     roles |= {spec.image, spec.mask}
@@ -87,9 +88,9 @@ def find_patients(
     has_repeats = declared_count < len(dataset)
     # Ids that repeat, however rarely, are likelier than a column with a vague name.
     likely = [*filter(names_person_id, names)] if has_repeats else names
-    named = _find_patients_by_name(dataset, tables, spec, likely)
+    named = _find_patients_by_name(dataset, tables, spec, likely, declared_count)
     found = dict(sorted(named, key=lambda entry: bool(entry[1].obstacle)))  # a run names the first
-    for finding in _find_patients_by_values(dataset, columns, roles):
+    for finding in () if is_grouped else _find_patients_by_values(dataset, columns, roles):
         is_open = finding.name in names and finding.name not in kept
         if is_open and isinstance(finding.effect, Declaration):
             found.setdefault(finding.name, finding.effect)
@@ -105,7 +106,11 @@ def find_patients(
 
 
 def _find_patients_by_name(
-    dataset: Dataset, tables: Sequence[Table], spec: TableSpec, names: Sequence[str]
+    dataset: Dataset,
+    tables: Sequence[Table],
+    spec: TableSpec,
+    names: Sequence[str],
+    declared_count: int,
 ) -> Iterator[tuple[str, Declaration]]:
     """Yield the unreadable columns whose ids repeat, up to a readable one that groups the rows.
 
@@ -116,7 +121,7 @@ def _find_patients_by_name(
     for name, count in count_patients(tables, names, lenient, dataset.sites, dataset.site_names):
         if not isinstance(count, DataError):
             is_likely = spec.patient is None or names_person_id(name)
-            if is_likely and count > CLASSES_MAX and _are_grouped(count, dataset):
+            if is_likely and CLASSES_MAX < count < declared_count and _are_grouped(count, dataset):
                 yield name, Declaration("patient", f"its {len(dataset)} rows have {count} ids")
                 return
         elif has_repeated_ids(tables, name, lenient):
