@@ -15,8 +15,7 @@ from importlib import import_module
 from typing import Any, Final
 
 _DETERMINISTIC: Final = 1
-"""Torch's deterministic debug mode `warn`. Setting it, unlike `use_deterministic_algorithms`, does
-not load torch's compiler.
+"""Torch's deterministic debug mode `warn`.
 
 It chooses the same algorithms as the mode `error`, but also allows operations without a
 deterministic implementation, such as `MaxUnpool2d`. On a CPU, their results vary only if threads
@@ -88,10 +87,17 @@ def pin_torch() -> None:
     if torch.get_num_threads() != 1:  # asking is much cheaper than setting
         torch.set_num_threads(1)
     if torch.get_deterministic_debug_mode() != _DETERMINISTIC:
-        torch.set_deterministic_debug_mode(_DETERMINISTIC)
+        set_deterministic_mode(_DETERMINISTIC)
     # Any change to the filters makes Python repeat warnings, so this one is added only if needed.
     if _RACE_FILTER not in warnings.filters[:1]:
         warnings.filterwarnings("ignore", _RACE_WARNING.pattern, UserWarning)
+
+
+def set_deterministic_mode(mode: int) -> None:
+    """Act as `torch.set_deterministic_debug_mode`, which takes seconds to load torch's compiler."""
+    import torch
+
+    torch._C._set_deterministic_algorithms(mode > 0, warn_only=mode == _DETERMINISTIC)
 
 
 def _save_torch(undo: ExitStack) -> None:
@@ -99,7 +105,7 @@ def _save_torch(undo: ExitStack) -> None:
     import torch
 
     undo.callback(torch.set_num_threads, torch.get_num_threads())
-    undo.callback(torch.set_deterministic_debug_mode, torch.get_deterministic_debug_mode())
+    undo.callback(set_deterministic_mode, torch.get_deterministic_debug_mode())
     undo.callback(torch.set_default_dtype, torch.get_default_dtype())
     torch.set_default_dtype(torch.float32)
     undo.callback(_remove_race_filter)

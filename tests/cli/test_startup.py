@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from importlib.util import find_spec
 
 import pytest
 from typer.testing import CliRunner
@@ -70,6 +71,19 @@ gc.collect()
 print(frozen > 10_000, alive())
 """
     assert subprocess.check_output([sys.executable, "-c", code], text=True) == "True None\n"
+
+
+@pytest.mark.skipif(not find_spec("triton"), reason="only torch for GPUs brings triton")
+def test_the_compiler_of_torch_reports_no_leaks_at_the_exit():
+    code = """
+import gc
+from tclearn.osutil.gc_tuning import collect_rarely
+collect_rarely()
+import triton
+gc.collect()
+"""
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
+    assert (done.returncode, done.stderr) == (0, "")
 
 
 def test_doctor_points_to_the_page_of_pytorch_and_names_no_address(monkeypatch):

@@ -153,6 +153,8 @@ def command(
         for parameter in parameters:
             _set_default_metavar(parameter)
         invoke.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]  # PEP 362
+        # Otherwise typer evaluates them again, and gets new options without the placeholders.
+        invoke.__annotations__ = {each.name: each.annotation for each in parameters}
         parent.command(name, cls=_Command, epilog=epilog(*examples))(invoke)
         return function
 

@@ -21,7 +21,6 @@ def collect_rarely() -> None:
 
     Libraries are imported when first needed, so there is no moment at which a disabled collector
     could be enabled again. Instead, objects are frozen if a collection falls among imports.
-    Freezing at exit skips the interpreter's final scans.
     """
     module_count = len(sys.modules)
 
@@ -33,4 +32,11 @@ def collect_rarely() -> None:
 
     gc.set_threshold(*THRESHOLDS)
     gc.callbacks.append(freeze_imported)
-    atexit.register(gc.freeze)
+    atexit.register(_skip_final_scans)
+
+
+def _skip_final_scans() -> None:
+    if "triton" in sys.modules:  # torch's compiler loads it, and it prints whatever is not freed
+        gc.unfreeze()
+    else:
+        gc.freeze()
