@@ -23,8 +23,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
           cache: pip
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: make check
 
   quick:
@@ -32,7 +35,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        python: ["3.11"]
+        python: ["3.14"]
         include:
           - {os: ubuntu-latest, python: "3.15"}
     runs-on: ${{ matrix.os }}

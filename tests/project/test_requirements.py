@@ -58,10 +58,10 @@ def test_advice_names_only_the_libraries_that_can_be_installed():
 
 @needs_program("make")
 def test_make_refuses_an_old_python_and_leaves_no_environment(tmp_path):
-    (tmp_path / "sitecustomize.py").write_text("import sys\nsys.version_info = (3, 9, 6)")
+    (tmp_path / "sitecustomize.py").write_text("import sys\nsys.version_info = (3, 13, 6)")
     venv = tmp_path / "venv"
     words = ["make", f"{venv}/bin/python", f"VENV={venv}", f"PYTHON={sys.executable}"]
     variables = environment(PYTHONPATH=str(tmp_path))
     done = subprocess.run(words, cwd=ROOT, env=variables, capture_output=True, text=True)
-    assert "tclearn needs Python 3.11 or later" in done.stderr
+    assert "tclearn needs Python 3.14 or later" in done.stderr
     assert not venv.exists()

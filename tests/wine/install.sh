@@ -19,17 +19,18 @@ fi
 
 mkdir -p "$1"
 home=$(realpath "$1")
+version=$(cat .python-version)
 python() { tests/wine/python.sh "$home" "$@"; }
 
 if [ ! -e "$home/python/python.exe" ]; then
-  micromamba create -qy -p "$home/python" --platform win-64 --override-channels -c conda-forge python=3.11
+  micromamba create -qy -p "$home/python" --platform win-64 --override-channels -c conda-forge "python=$version"
   rm -rf "$home/python/lib"  # pip in the layout of Linux, which Wine would confuse with Lib
 fi
 
 # Unlike pip, uv evaluates the markers of dependencies for the system that it is told.
 python3 -m venv "$home/uv"
 "$home/uv/bin/pip" install --quiet --disable-pip-version-check uv
-"$home/uv/bin/uv" pip install --quiet --python-platform windows --python-version 3.11 \
+"$home/uv/bin/uv" pip install --quiet --python-platform windows --python-version "$version" \
   --target "$home/python/Lib/site-packages" --constraint constraints.txt \
   --requirement pyproject.toml --extra test-quick editables pip
 

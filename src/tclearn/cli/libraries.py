@@ -46,7 +46,6 @@ MODULES: Final[Mapping[str, str]] = MappingProxyType(
         "threadpoolctl": "threadpoolctl",
         "torch": "torch",
         "typer": "typer",
-        "typing-extensions": "typing_extensions",
         "vl-convert-python": "vl_convert",
         "xlrd": "xlrd",
         "zstandard": "zstandard",

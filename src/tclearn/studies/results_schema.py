@@ -5,7 +5,7 @@ key. The innermost records are typed dictionaries, because released programs sub
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Annotated, Any, Literal, NotRequired, TypeAlias
+from typing import Annotated, Any, Literal, NotRequired, TypeAlias, TypedDict
 
 from pydantic import (
     BaseModel,
@@ -16,7 +16,6 @@ from pydantic import (
     WrapValidator,
     model_validator,
 )
-from typing_extensions import TypedDict  # pydantic refuses that of typing on Python 3.11
 
 from tclearn.simulation.runs.errors import ReportError
 
