@@ -11,23 +11,20 @@ reuses the result for a signature only if the key and the signed fields are the 
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Final, TypeVar
-
-_A = TypeVar("_A")
-_R = TypeVar("_R")
+from typing import Final
 
 SEAL_ENTRIES_MAX: Final = 1024
 """The size of caches of signed entries. It fits a block of 340 hospitals: 3 MiB with ML-DSA-65."""
 
 
-def cache_by_identity(count_max: int) -> Callable[[Callable[[_A], _R]], Callable[[_A], _R]]:
+def cache_by_identity[A, R](count_max: int) -> Callable[[Callable[[A], R]], Callable[[A], R]]:
     """Remember the results for up to `count_max` objects; exceptions are not remembered."""
 
-    def decorate(function: Callable[[_A], _R]) -> Callable[[_A], _R]:
-        cache: dict[int, tuple[_A, _R]] = {}  # holds each object, so that its id is not reused
+    def decorate(function: Callable[[A], R]) -> Callable[[A], R]:
+        cache: dict[int, tuple[A, R]] = {}  # holds each object, so that its id is not reused
 
         @wraps(function)
-        def remembering(argument: _A) -> _R:
+        def remembering(argument: A) -> R:
             entry = cache.get(id(argument))
             if entry is None:
                 entry = argument, function(argument)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import Any, Final, Generic, Protocol, TypeAlias, TypeVar
+from typing import Any, Final, Protocol, TypeAlias
 from weakref import WeakKeyDictionary
 
 import torch
@@ -24,8 +24,6 @@ from tclearn.crypto.encoding import Value
 
 from .data import Samples, samples_digest
 from .models.model import Weights, to_bytes
-
-_Result = TypeVar("_Result")
 
 Inputs: TypeAlias = Callable[[], Value]
 """Describes a computation by its kind and its inputs; it is called only if results are kept."""
@@ -44,12 +42,12 @@ class Store(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Form(Generic[_Result]):
+class Form[Result]:
     """How a kind of result is stored."""
 
-    write: Callable[[_Result], Sequence[bytes]]
+    write: Callable[[Result], Sequence[bytes]]
     """Gives the parts of a result. A file that a ledger may name should be a part of its own."""
-    read: Callable[[Sequence[bytes]], _Result]
+    read: Callable[[Sequence[bytes]], Result]
     """Gives back exactly the result that was written."""
 
 
@@ -89,10 +87,10 @@ def current_store() -> Store | None:
     return _STORE.get()
 
 
-class Entry(Generic[_Result]):
+class Entry[Result]:
     """The place of one result, for a computation that ends later or in another process."""
 
-    def __init__(self, form: Form[_Result], inputs: Inputs) -> None:
+    def __init__(self, form: Form[Result], inputs: Inputs) -> None:
         self._form = form
         self._store = _STORE.get()
         self.key = Digest(b"") if self._store is None else digest("tclearn/work/v1", inputs())
@@ -104,7 +102,7 @@ class Entry(Generic[_Result]):
         """Whether an earlier attempt has finished the computation."""
         return self._parts is not None
 
-    def recall_or(self, compute: Callable[[], _Result]) -> _Result:
+    def recall_or(self, compute: Callable[[], Result]) -> Result:
         """Return the kept result; if there is none, compute and keep it."""
         if self._parts is not None:
             return self._form.read(self._parts)
@@ -114,7 +112,7 @@ class Entry(Generic[_Result]):
         return result
 
 
-def remember(form: Form[_Result], inputs: Inputs, compute: Callable[[], _Result]) -> _Result:
+def remember[Result](form: Form[Result], inputs: Inputs, compute: Callable[[], Result]) -> Result:
     """Return the result that an earlier attempt has kept; otherwise compute and keep it."""
     return Entry(form, inputs).recall_or(compute)
 

@@ -5,26 +5,23 @@ Use `functools.lru_cache` instead if the key is simply the arguments of a functi
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
-
-_Value = TypeVar("_Value")
 
 
 @dataclass(slots=True, kw_only=True, eq=False, repr=False)
-class LruCache(Generic[_Value]):
+class LruCache[Value]:
     """Forgets the least recently used values when they are too many or too large."""
 
     count_max: int
     bytes_max: int
     """The limit of all values together."""
-    count_bytes: Callable[[_Value], int | None]
+    count_bytes: Callable[[Value], int | None]
     """Returns the size of a value; a value of unknown size is not cached."""
-    _entries: dict[Hashable, tuple[_Value, int]] = field(default_factory=dict, init=False)
+    _entries: dict[Hashable, tuple[Value, int]] = field(default_factory=dict, init=False)
     """Each value with its size, the least recently used first."""
     _byte_count: int = field(default=0, init=False)
     """The total size of the cached values; at most `bytes_max` between calls."""
 
-    def get_or_compute(self, key: Hashable, compute: Callable[[], _Value]) -> _Value:
+    def get_or_compute(self, key: Hashable, compute: Callable[[], Value]) -> Value:
         """Return the value that is kept for a key, or else compute it."""
         if (entry := self._entries.pop(key, None)) is not None:
             self._entries[key] = entry  # which is now the most recent

@@ -147,7 +147,7 @@ class Keyring:
                 check_all(check_voting_keys(self.genesis, genesis), self._verify)
             else:
                 decided_quorum(self._verify_votes(), self._head_context.members.quorum_sets)
-        except (CertificateError, Violation):
+        except CertificateError, Violation:
             return False
         return True
 

@@ -87,7 +87,9 @@ def _measure_step(base: Sequence[TensorEntry], model: Sequence[TensorEntry]) -> 
             if before.name not in statistics:
                 weight_distances.append(math.dist(old, new))
             elif before.name.endswith(_LOG_VARIANCE):
-                statistic_distances.append(math.hypot(*map(_measure_variance_change, old, new)))
+                statistic_distances.append(
+                    math.hypot(*map(_measure_variance_change, old, new, strict=False))
+                )
             else:
                 statistic_distances.append(math.dist(old, new))
     return math.hypot(*weight_distances), math.hypot(*statistic_distances)

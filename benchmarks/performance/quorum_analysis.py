@@ -16,7 +16,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from benchmarks.checkout import existing_folder
 from tclearn.analysis.quorums.files import read_trust_file
@@ -42,8 +41,6 @@ BEYOND = "24_orgs"
 
 NAME = re.compile(r"(?:almost_symmetric_network|as)_(\w+)")
 """What the file of a synthetic network is called here or there."""
-
-_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,7 +156,7 @@ def shown(minimum: Minimum) -> str:
     return f"{minimum.lower} to {'?' if minimum.upper is None else minimum.upper}"
 
 
-def timed(ask: Callable[[Deadline], _T], limit_s: float) -> tuple[float, _T]:
+def timed[T](ask: Callable[[Deadline], T], limit_s: float) -> tuple[float, T]:
     """The seconds that a question took, and its answer."""
     start_s = time.perf_counter()
     answer = ask(lambda: time.perf_counter() > start_s + limit_s)

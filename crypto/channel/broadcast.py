@@ -47,5 +47,5 @@ def decrypt_broadcast(receiver: Receiver, kind: str, record: bytes, ciphertext: 
     key = receiver.decrypt(kind, record)
     try:
         return ChaCha20Poly1305(key).decrypt(_NONCE, ciphertext, kind.encode())
-    except (InvalidTag, ValueError):
+    except InvalidTag, ValueError:
         raise ChannelError(f"expected the {kind} that this record belongs to") from None

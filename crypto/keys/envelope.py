@@ -7,18 +7,15 @@ node, so it cannot be replayed elsewhere.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from ..digest import label_bytes
 from ..encoding import Value, encode
 from .identity import NodeId
 from .signature import PrivateKey, PublicKey, sign, verify
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True)
-class Signed(Generic[T]):
+class Signed[T]:
     """A statement with its node's signature. Construction doesn't verify the signature."""
 
     statement: T

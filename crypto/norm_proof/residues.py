@@ -10,7 +10,7 @@ primes that are 5 modulo 8.
 
 from collections.abc import Sequence
 from functools import cache
-from typing import Final, TypeAlias, TypeVar
+from typing import Final, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -20,7 +20,6 @@ from ..errors import ProofError
 Ints: TypeAlias = NDArray[np.int64]
 """Integers, residues or small ones; each docstring gives the kind and the shape."""
 
-Integer = TypeVar("Integer", np.int64, np.uint64)
 
 Q_BITS: Final = 54
 Q: Final = 2**Q_BITS - 131
@@ -32,7 +31,9 @@ NORM_ENTRY_MAX: Final = 2**40
 _NORM_CHUNK: Final = 2**20
 
 
-def modulo(a: NDArray[Integer], modulus: int = Q) -> NDArray[Integer]:
+def modulo[Integer: (np.int64, np.uint64)](
+    a: NDArray[Integer], modulus: int = Q
+) -> NDArray[Integer]:
     """Return ``a % modulus`` through numpy's ``//``, which is five times as fast as its ``%``."""
     quotients = a // modulus
     quotients *= modulus

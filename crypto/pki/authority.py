@@ -71,7 +71,7 @@ class ClassicalSuite(StrEnum):
                 public_key.verify(signature, data)
         except InvalidSignature:
             return False
-        except (AttributeError, TypeError):  # the certified key is of another type
+        except AttributeError, TypeError:  # the certified key is of another type
             return False
         return True
 
@@ -133,7 +133,7 @@ def certified_key(trusted: bytes, certificate: bytes, name: str, now: datetime) 
         raise StepError("certificate: expected one by an authority, found one by a certified key")
     try:
         leaf.verify_directly_issued_by(root)
-    except (InvalidSignature, ValueError, TypeError):
+    except InvalidSignature, ValueError, TypeError:
         raise StepError(
             "certificate: expected one by this authority, found one by another"
         ) from None

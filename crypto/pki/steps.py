@@ -120,7 +120,7 @@ def receive(
     try:
         info = encode([_KEY_LABEL, run, source])
         cipher = AESGCM(_hpke(suite).decrypt(delivery.wrapped_key, learner_key, info))
-    except (InvalidTag, ValueError):
+    except InvalidTag, ValueError:
         raise StepError(
             f"session key of {source}: expected one encrypted to this learner for this run"
         ) from None

@@ -191,10 +191,10 @@ def _format_signature(function: ast.FunctionDef, width_max: int | None = None) -
     """Return a signature with its types as the source spells them, and without `self`."""
     args = function.args
     missing = [None] * (len(args.args) - len(args.defaults))
-    parameters = [*map(_format_parameter, args.args, [*missing, *args.defaults])]
+    parameters = [*map(_format_parameter, args.args, [*missing, *args.defaults], strict=True)]
     if args.vararg or args.kwonlyargs:
         parameters.append("*" + (_format_parameter(args.vararg, None) if args.vararg else ""))
-    parameters += map(_format_parameter, args.kwonlyargs, args.kw_defaults)
+    parameters += map(_format_parameter, args.kwonlyargs, args.kw_defaults, strict=True)
     parameters = [each for each in parameters if each != "self"]
     result = _format_type(function.returns)
     line = f"{function.name}({', '.join(parameters)}) -> {result}"

@@ -246,7 +246,7 @@ def _read_array(file: IO[bytes], size_bytes: int) -> _Array:
     try:
         read = _HEADERS[np.lib.format.read_magic(file)]
         shape, is_fortran_order, dtype = read(file)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise _MemberError("is not an array; save it again") from None
     if dtype.hasobject:
         raise _MemberError("contains Python objects, which are never loaded; save it as numbers")

@@ -90,7 +90,7 @@ def _duplicate_count(samples: Samples) -> int:
 def _tells_patients_apart(samples: Samples) -> bool:
     """Whether identical rows can be taken for duplicates; with a few coarse columns they cannot."""
     values = [len(np.unique(column)) for column in samples.features[:].T]
-    return sum(np.log10(value) for value in values if value > 2) >= 6
+    return bool(sum(np.log10(value) for value in values if value > 2) >= 6)
 
 
 def is_well_formed(sums: BlockSums, width: int) -> bool:

@@ -63,7 +63,7 @@ def digest_settings(part: nn.Module) -> bytes | None:
     file = io.BytesIO()
     try:
         _PlainPickler(file).dump(settings)
-    except (pickle.PicklingError, TypeError, AttributeError):
+    except pickle.PicklingError, TypeError, AttributeError:
         return None
     return hashlib.sha256(file.getvalue()).digest()
 

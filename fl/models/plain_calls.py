@@ -76,7 +76,7 @@ def call_with_gradients(
     """Call a module that holds copies of the tensors in `state`, which receive its gradients."""
     held = list_tensors(module)
     copies = [held[name].requires_grad_() for name in state]
-    output: torch.Tensor = _Bridge.apply(call, copies, *state.values())  # type: ignore[no-untyped-call]  # torch
+    output: torch.Tensor = _Bridge.apply(call, copies, *state.values())
     return output
 
 

@@ -35,7 +35,7 @@ def refusing_damage(path: Path, program: str) -> Iterator[None]:
     try:
         with warnings.catch_warnings(action="ignore"):
             yield
-    except (DataError, ImportError, MemoryError):
+    except DataError, ImportError, MemoryError:
         raise
     except Exception as error:
         reason = str(error).partition("\n")[0] or "it is damaged"

@@ -138,7 +138,7 @@ def _counts_rows(column: Column) -> bool:
     numbers = whole_numbers(column)
     if numbers is None or numbers.min() < 0:
         return False
-    return len(np.unique(numbers)) == len(numbers) or (np.diff(numbers) > 0).mean() > 0.9
+    return len(np.unique(numbers)) == len(numbers) or bool((np.diff(numbers) > 0).mean() > 0.9)
 
 
 def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:

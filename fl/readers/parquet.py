@@ -122,7 +122,7 @@ def _simplify_column(column: Column) -> Column | None:
         return text_array(str(cell or "") for cell in column.to_pylist())
     try:
         return normalise_column(column.cast(arrow.string()))  # some programs store text as bytes
-    except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError, UnicodeDecodeError):
+    except arrow.ArrowInvalid, arrow.ArrowNotImplementedError, UnicodeDecodeError:
         return None
 
 

@@ -9,7 +9,7 @@ import csv
 import re
 import unicodedata
 from collections.abc import Collection, Iterable, Sequence
-from types import SimpleNamespace
+from io import StringIO
 from typing import Final
 
 _SPACES: Final = "".join(map(chr, (0xA0, 0x1680, *range(0x2000, 0x200B), 0x202F, 0x205F, 0x3000)))
@@ -73,11 +73,10 @@ def spreadsheet_cell(value: object) -> object:
 
 def csv_text(rows: Iterable[Iterable[object]], separator: str = ",") -> str:
     """Return rows as CSV that is safe to open in a spreadsheet."""
-    lines: list[str] = []
-    # Before Python 3.13, the writer quotes a carriage return only if its own lines end with one.
-    writer = csv.writer(SimpleNamespace(write=lines.append), delimiter=separator)
+    text = StringIO()
+    writer = csv.writer(text, delimiter=separator, lineterminator="\n")
     writer.writerows(map(spreadsheet_cell, row) for row in rows)
-    return "".join(line.removesuffix("\r\n") + "\n" for line in lines)
+    return text.getvalue()
 
 
 def unescape_cell(text: str) -> str:

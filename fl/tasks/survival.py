@@ -87,7 +87,7 @@ class Survival(Task):
         for left_out in np.array_split(np.arange(groups.max() + 1), _count_parts(groups)):
             counts = np.asfortranarray(groups != left_out[:, None], np.intp)
             halves, pairs = resampled_concordance(risks, times, events > 0, counts)
-            scores += map(_c_index, halves.tolist(), pairs.tolist())
+            scores += map(_c_index, halves.tolist(), pairs.tolist(), strict=True)
         return scores
 
     def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:

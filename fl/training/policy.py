@@ -83,10 +83,10 @@ def _roll_out(
         returns += rewards
     returns_by_patient = returns.reshape(-1, REPEATS)
     advantage = returns_by_patient - returns_by_patient.mean(axis=1, keepdims=True)
-    advantage = torch.from_numpy((advantage / (advantage.std() + 1e-6)).astype(np.float32))
+    scaled = torch.from_numpy((advantage / (advantage.std() + 1e-6)).astype(np.float32))
     one_hot = torch.nn.functional.one_hot(
         torch.from_numpy(np.concatenate(choices)), dose_probabilities[0].shape[1]
     )
     probabilities = torch.cat(dose_probabilities)
-    weight = advantage.reshape(-1).repeat(WEEKS)[:, None]
+    weight = scaled.reshape(-1).repeat(WEEKS)[:, None]
     return torch.cat(observations), probabilities - weight * (probabilities - one_hot)

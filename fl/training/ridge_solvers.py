@@ -58,12 +58,12 @@ class Objective:
 
     def predict(self, coefficients: Array) -> Array:
         """Return the outputs [models, outputs, rows] of coefficients [models, outputs, columns]."""
-        outputs = coefficients.reshape(-1, len(self.columns)) @ self.columns
+        outputs: Array = coefficients.reshape(-1, len(self.columns)) @ self.columns
         return outputs.reshape(*coefficients.shape[:2], -1)
 
     def backpropagate(self, errors: Array) -> Array:
         """Propagate a gradient from the outputs back to the coefficients."""
-        gradient = errors.reshape(-1, self.columns.shape[1]) @ self.columns.T
+        gradient: Array = errors.reshape(-1, self.columns.shape[1]) @ self.columns.T
         return gradient.reshape(*errors.shape[:2], -1)
 
     def evaluate(self, coefficients: Array) -> Point:

@@ -26,7 +26,7 @@ def align_units(original: Weights, suspect: Weights) -> Weights:
         units = torch.cat([original[weight], original[bias][:, None]], 1)
         others = torch.cat([weights[weight], weights[bias][:, None]], 1).nan_to_num(0)
         likeness = _directions(units) @ _directions(others).t()
-        _, order = linear_sum_assignment(likeness.numpy(), maximize=True)
+        order = torch.from_numpy(linear_sum_assignment(likeness.numpy(), maximize=True)[1])
         others = others[order]
         sizes = (units * others).sum(1) / (units * units).sum(1).clamp(min=1e-30)
         sizes = torch.where(sizes > 0, sizes, torch.ones_like(sizes))

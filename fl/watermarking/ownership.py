@@ -109,7 +109,7 @@ def extract_in_any_order(weights: Weights, key: bytes, bit_count: int = BIT_COUN
     projections, bits = _secret(key, units.numel(), bit_count)
     fit = (bits @ projections).view_as(units) @ units.t()
     _, order = linear_sum_assignment(fit.numpy(), maximize=True)
-    mark = extract({layer: units[order]}, key, bit_count)
+    mark = extract({layer: units[order.tolist()]}, key, bit_count)
     log_p = math.log(max(mark.p_value, sys.float_info.min)) + math.lgamma(len(units) + 1)
     return replace(mark, p_value=math.exp(min(log_p, 0)))
 

@@ -97,7 +97,7 @@ def verify_and_restore(images: Images, signer: PublicKey) -> Images:
         original, signature = _extract(images)
         verify_value(signer, _EMBEDDED, _content(original), signature)
         again = _embed(original, signature)
-    except (SignatureError, DataSignatureError):
+    except SignatureError, DataSignatureError:
         raise changed from None
     # This comparison covers the pixels that carry no bit of the signature.
     if not np.array_equal(again, images):
@@ -149,7 +149,7 @@ def _extract(images: Images) -> tuple[Images, bytes]:
         unpacker = zlib.decompressobj()
         white_map = unpacker.decompress(bits[_LENGTH_SIZE:size], right.size // 8 + 1)
         white = np.unpackbits(np.frombuffer(white_map, dtype=np.uint8), count=right.size)
-    except (zlib.error, ValueError):
+    except zlib.error, ValueError:
         raise DataSignatureError("the images carry no seal") from None
     restored[white.reshape(right.shape) == 1] = _WHITE
     _pairs(original)[1][...] = restored

@@ -110,7 +110,7 @@ def public_key(text: str) -> PublicKey:
     """
     try:
         return PublicKey(ALGORITHM, bytes.fromhex(text))
-    except (ValueError, SignatureError):
+    except ValueError, SignatureError:
         raise DataSignatureError(
             "expected the 64 hexadecimal digits of a signer that tclearn data seal printed, found "
             f"{text[:64]!r}"
@@ -122,5 +122,5 @@ def _read_seal(path: Path) -> DetachedSignature:
         fields = json.loads(read_bytes(path))
         rows = tuple(Digest(bytes.fromhex(leaf)) for leaf in fields["leaves"])
         return DetachedSignature(rows, bytes.fromhex(fields["signature"]))
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         raise DataSignatureError(f"{path} is not a tclearn seal") from None

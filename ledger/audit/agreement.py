@@ -129,7 +129,7 @@ def trace_model(
         return None
     try:
         accepted = _list_ancestors(replica, blobs)
-    except (StoreError, Violation):
+    except StoreError, Violation:
         raise StoreError(f"{replica.directory} changed while it was audited") from None
     rounds: dict[NodeId, list[int]] = {}
     for _, round_number, authors, _ in accepted:

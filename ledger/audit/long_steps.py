@@ -54,7 +54,7 @@ class LongSteps:
             base = self.store.get(after.models[-2].model.file)
             model = self.store.get(after.model.file)
             step = find_long_step(after.genesis, after.round_count, base, model)
-        except (BlobError, TensorFileError):
+        except BlobError, TensorFileError:
             return None  # `ArtefactAudit` has a finding about that file
         if step is None:
             return None

@@ -5,9 +5,7 @@ order, so that they agree on the choice.
 """
 
 from collections.abc import Mapping
-from typing import NamedTuple, TypeVar
-
-_Replica = TypeVar("_Replica")
+from typing import NamedTuple
 
 
 class Rank(NamedTuple):
@@ -28,6 +26,6 @@ class Rank(NamedTuple):
     it."""
 
 
-def choose_best(ranks: Mapping[_Replica, Rank]) -> _Replica:
+def choose_best[Replica](ranks: Mapping[Replica, Rank]) -> Replica:
     """Return the replica of the highest rank; of several, the first."""
     return max(ranks, key=ranks.__getitem__)

@@ -95,7 +95,7 @@ def _is_whole_up_to(barrier: Barrier, sizes: Mapping[str, int], replica: Replica
     }
     try:
         is_short = any((folder / name).stat().st_size < size for name, size in flushed.items())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     touched = any(_is_before(barrier, flushed, finding) for finding in replica.findings)
     return bool(flushed) and not is_short and not touched

@@ -187,7 +187,7 @@ def _skim(directory: Path) -> _End:
     try:
         record_count, last = skim_records(directory)
         return _End(record_count, None if last is None else decode_block(last.payload)[1])
-    except (StoreError, Violation):
+    except StoreError, Violation:
         return _End(inf, None)  # only its audit tells how far it reaches
 
 

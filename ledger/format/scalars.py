@@ -6,7 +6,7 @@ Each is read strictly: the exact type, and a limit on every number and length.
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Annotated, Any, Generic, TypeVar
+from typing import Annotated, Any
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from tclearn.crypto.encoding import Value
@@ -30,8 +30,6 @@ Positive = Annotated[int, range(1, INTEGER_MAX + 1)]
 NODES_REMEMBERED_MAX = 4096
 """The size of the cache of validated node names; a ledger has the same few in every block."""
 
-T = TypeVar("T")
-
 
 class SchemaViolation(Violation):
     """``BAD_SCHEMA``, raised by code that does not know the field's name."""
@@ -50,7 +48,7 @@ def same(value: Any) -> Any:
 
 
 @dataclass(frozen=True, slots=True)
-class Codec(Generic[T]):
+class Codec[T]:
     """The encoding of one type in a file."""
 
     read: Callable[[Any], T]
@@ -110,7 +108,7 @@ def octets(sizes: range) -> Codec[bytes]:
     return Codec(read)
 
 
-def one_of(choices: Mapping[str, T]) -> Codec[T]:
+def one_of[T](choices: Mapping[str, T]) -> Codec[T]:
     """One of several texts, each mapped to a text value."""
 
     def read(value: Any) -> T:

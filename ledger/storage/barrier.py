@@ -37,5 +37,5 @@ def read_barrier(run: Path) -> tuple[Barrier, Mapping[str, int]]:
         return barrier, {str(name): int(size) for name, size in record["segments"].items()}
     except OSError as error:
         raise StoreError(f"{error.filename}: {error.strerror}") from None
-    except (ValueError, KeyError, TypeError, AttributeError, OverflowError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, OverflowError, RecursionError:
         raise StoreError(f"{BARRIER_FILE} is damaged") from None

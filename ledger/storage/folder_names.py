@@ -7,14 +7,12 @@ The instance ``lyon/twin`` has ``lyon.twin``. Windows takes some names for devic
 import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from tclearn import system
 from tclearn.crypto.keys.identity import NodeId
 
 from .record_list import HOSPITALS_FOLDER
-
-_Value = TypeVar("_Value")
 
 TWIN_SUFFIX: Final = ".twin"
 """The end of the folder name of a hospital's second instance."""
@@ -43,7 +41,7 @@ def unescape(folder: str) -> str:
     return owner_of(folder) + dot + suffix
 
 
-def key_by_folder(stated: Mapping[str, _Value], folders: Collection[str]) -> dict[str, _Value]:
+def key_by_folder[Value](stated: Mapping[str, Value], folders: Collection[str]) -> dict[str, Value]:
     """Replace the replica names that key a JSON result with the names of their folders.
 
     Results say ``aux`` for the folder ``aux_``. A key stays as it is if it has no folder, or if it

@@ -88,7 +88,7 @@ def read_record_list(file: Path) -> RecordList:
         )
     except OSError as error:
         raise StoreError(f"cannot read {file.name}: {error.strerror}") from None
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         is_valid = False
     if not is_valid:
         raise StoreError(f"{file.name} is damaged")

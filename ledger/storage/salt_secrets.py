@@ -71,7 +71,7 @@ def read_salt_secrets(file: Path) -> SaltSecrets:
         is_valid = document["format"] == _FORMAT
     except OSError as error:
         raise StoreError(f"cannot read {file}: {error.strerror}") from None
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         is_valid = False
     if not is_valid:
         raise StoreError(f"{file} is damaged")

@@ -20,7 +20,7 @@ def check_case(case, folder, relations=RELATIONS):
         try:
             played = Played(case, folder)
             played.stored  # noqa: B018 (some settings are refused only when they meet the data)
-        except (ScenarioError, DataError):
+        except ScenarioError, DataError:
             return {}
         found = {name: find_differences(name, played) for name in relations}
     return {name: differences for name, differences in found.items() if differences is not None}

@@ -94,7 +94,7 @@ def _describe_python_name(dotted):
 def _resolve(name):
     try:
         return resolve_name(name)
-    except (AttributeError, ImportError):
+    except AttributeError, ImportError:
         return None
 
 

@@ -57,7 +57,7 @@ def _list_files():
         tracked = _ask_git("ls-files", "-z")
         # A new file in the root is left out, because it is usually the log of this campaign.
         new = _ask_git("ls-files", "-z", "--others", "--exclude-standard", "*/*", "*.py")
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return []
     return sorted(filter(Path.is_file, map(Path, (tracked + new).split("\0"))))
 
@@ -84,7 +84,7 @@ def digest_inputs(part, modules, scale):
 def _read_pass(record):
     try:
         return json.loads(record.read_bytes())
-    except (OSError, ValueError):  # a kill may have cut it short
+    except OSError, ValueError:  # a kill may have cut it short
         return None
 
 

@@ -465,4 +465,4 @@ def subset_sums(values: Poly) -> list[list[int]]:
 
 
 def masked_sum(plane: bytes, sums: list[list[int]]) -> int:
-    return sum(map(getitem, sums, plane))
+    return sum(map(getitem, sums, plane, strict=False))

@@ -40,7 +40,7 @@ def _can_make(make, name="probe"):
     with TemporaryDirectory() as folder:
         try:
             make(Path(folder, name))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return False
         return os.path.lexists(Path(folder, name))
 

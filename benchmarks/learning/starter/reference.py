@@ -42,7 +42,7 @@ class Reference:
         """Fit a model, and return its risks by class, its estimates, or its log hazards."""
         features, truth = self.features[training_rows], self.truth[training_rows]
         if self.task == "survival":
-            return self.features[rows] @ _fit_cox(features, truth)
+            return np.asarray(self.features[rows] @ _fit_cox(features, truth))
         if self.task == "regression":
             ridge = linear_model.RidgeCV(np.logspace(-1, 4, 11)).fit(features, truth[:, 0])
             return np.asarray(ridge.predict(self.features[rows]))

@@ -4,7 +4,6 @@ The namespaces have no names, and only this process holds them open. The kernel 
 them, with their devices, however the process ends. Nothing changes in the machine's own network.
 """
 
-import ctypes
 import fcntl
 import os
 import socket
@@ -16,7 +15,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-_CLONE_NEWNET: Final = 0x40000000
 _TUNSETIFF: Final = 0x400454CA
 _IFF_TUN_NO_PI: Final = 0x1001
 _OWN_NAMESPACE: Final = "/proc/thread-self/ns/net"
@@ -95,7 +93,7 @@ def _configure(namespace: int, *commands: str) -> None:
 @contextmanager
 def _new_namespace() -> Iterator[int]:
     with _returning():
-        _call_libc("unshare", _CLONE_NEWNET)
+        os.unshare(os.CLONE_NEWNET)
         namespace = os.open(_OWN_NAMESPACE, os.O_RDONLY)
     try:
         yield namespace
@@ -107,7 +105,7 @@ def _new_namespace() -> Iterator[int]:
 def _inside(namespace: int) -> Iterator[None]:
     """Move this thread into a namespace; the sockets and programs that it opens stay there."""
     with _returning():
-        _call_libc("setns", namespace, _CLONE_NEWNET)
+        os.setns(namespace, os.CLONE_NEWNET)
         yield
 
 
@@ -117,11 +115,5 @@ def _returning() -> Iterator[None]:
     try:
         yield
     finally:
-        _call_libc("setns", home, _CLONE_NEWNET)
+        os.setns(home, os.CLONE_NEWNET)
         os.close(home)
-
-
-def _call_libc(name: str, *arguments: int) -> None:
-    """Call a function that `os` has only from Python 3.12 on."""
-    if getattr(ctypes.CDLL(None, use_errno=True), name)(*arguments):
-        raise OSError(ctypes.get_errno(), f"{name}: {os.strerror(ctypes.get_errno())}")

@@ -35,7 +35,7 @@ from .leaders import compute_leader_weights
 from .nomination import Combine, Nomination
 from .order import find_defect, move
 from .timeouts import BALLOT_TIMER, NOMINATION_TIMER, ScpTimeouts
-from .voting import Group, ParsedT, StatementT, Tally
+from .voting import Group, ParsedStatement, Tally
 
 LEARNED_MAX = 4096
 """The maximum number of quorum sets that a node keeps in addition to the declared ones."""
@@ -249,7 +249,7 @@ class ScpNode:
             return self._after_balloting(slot, outputs)
         return (Reject(sender, "expected a statement of SCP, found one of another protocol"),)
 
-    def _check_statement(
+    def _check_statement[StatementT: ScpStatement, ParsedT: ParsedStatement](
         self,
         tally: Tally[StatementT, ParsedT],
         sender: NodeId,

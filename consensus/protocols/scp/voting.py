@@ -18,7 +18,7 @@ Source: Mazières 2015, section 5; draft-mazieres-dinrg-scp-05, section 3.1; ste
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Set
 from dataclasses import dataclass, field
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -42,9 +42,6 @@ class ParsedStatement(Protocol):
         ...
 
 
-StatementT = TypeVar("StatementT", bound=ScpStatement)
-ParsedT = TypeVar("ParsedT", bound=ParsedStatement)
-
 _SINGLETON = SliceMask(threshold=0, validators=0, inner_sets=(), blocking=1)
 """The quorum set {self} of each sender of EXTERNALIZE: satisfied wherever its sender is."""
 
@@ -53,7 +50,7 @@ _UNLIMITED_SHORTFALL = 1 << 62
 
 
 @dataclass(slots=True, eq=False)
-class Group(Generic[StatementT, ParsedT]):
+class Group[StatementT: ScpStatement, ParsedT: ParsedStatement]:
     """Nodes whose latest statements are equal."""
 
     statement: StatementT
@@ -76,7 +73,7 @@ class Group(Generic[StatementT, ParsedT]):
     """The count of recorded statements up to which the queries about this one stay false."""
 
 
-class Tally(Generic[StatementT, ParsedT]):
+class Tally[StatementT: ScpStatement, ParsedT: ParsedStatement]:
     """The latest statement of each node in one slot, and one node's quorum queries over them."""
 
     def __init__(

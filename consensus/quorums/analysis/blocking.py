@@ -78,7 +78,7 @@ class _Search:
         """Prepare the search in a core."""
         quorums = Classes.of(trust)
         thresholds = class_thresholds(trust, quorums.parts)
-        takes = tuple(map(partial(_useful_takes, trust), quorums.parts, thresholds))
+        takes = tuple(map(partial(_useful_takes, trust), quorums.parts, thresholds, strict=True))
         return cls(trust, quorums, Classes(quorums.parts, takes))
 
     def masks(self, size_max: int | None, deadline: Deadline) -> Iterator[int]:

@@ -7,15 +7,12 @@ choice affects only the speed.
 from collections.abc import Callable
 from enum import StrEnum
 from importlib.util import find_spec
-from typing import TypeVar
 
 from tclearn.installing import explain_missing_wheel, how_to_install
 
 from . import cp, sat
 from .deadline import Deadline
 from .errors import SolverMissingError
-
-_T = TypeVar("_T")
 
 _STEPS_BEFORE_SOLVER = 400
 """Steps of the search in Python, a few milliseconds to a second, before a solver is loaded."""
@@ -72,13 +69,13 @@ def missing_solvers() -> tuple[str, ...]:
     )
 
 
-def by_engine(
+def by_engine[T](
     engine: Engine,
-    by_python: Callable[[Deadline], _T],
-    by_solver: Callable[[Deadline], _T],
+    by_python: Callable[[Deadline], T],
+    by_solver: Callable[[Deadline], T],
     deadline: Deadline,
     patience: int = _STEPS_BEFORE_SOLVER,
-) -> _T:
+) -> T:
     """Answer by a solver; with `Engine.AUTO`, only if the search in Python takes long.
 
     Call it only if a solver may be used: see `solver_wanted`.

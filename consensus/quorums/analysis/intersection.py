@@ -79,7 +79,7 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
     classes = Classes.of(trust)
     repeat_free_demands = demands_without_repeats(trust)
     # The smaller of two disjoint quorums has at most half of the nodes that both can have.
-    size_max = sum(map(_joint_count_max, classes.parts, classes.takes)) // 2
+    size_max = sum(map(_joint_count_max, classes.parts, classes.takes, strict=True)) // 2
     stack = [(0, trust.members, 0)]
     while stack:
         check(deadline)

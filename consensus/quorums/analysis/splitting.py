@@ -215,7 +215,7 @@ def _candidates(trust: TrustStructure) -> Classes:
     parts = [part for part in find_symmetry_classes(trust) if times_named(part)]
     parts.sort(key=times_named, reverse=True)
     thresholds = class_thresholds(trust, tuple(parts))
-    return Classes(tuple(parts), tuple(map(_useful_takes, parts, thresholds)))
+    return Classes(tuple(parts), tuple(map(_useful_takes, parts, thresholds, strict=True)))
 
 
 def _useful_takes(part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:

@@ -83,7 +83,7 @@ def _have_other_outcomes(
     spellings = [_centre(column[rows] == code, sites) for code in codes]
     flags = (labels[rows] == label for labels in outcomes.classes for label in np.unique(labels))
     for outcome in (*flags, *(numbers[rows] for numbers in outcomes.numbers)):
-        residuals = _centre(outcome, sites)
+        residuals = _centre(np.asarray(outcome, np.float64), sites)
         for spelling in spellings:
             products = spelling * residuals
             # The first variance is too small if a rare spelling meets a rare outcome.

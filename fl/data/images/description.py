@@ -79,7 +79,7 @@ def _read_description(path: Path, *, with_channels: bool = True) -> Description:
         tree = json.loads(read_bytes(path, _BYTES_MAX))
         entries = [_read_entry(*entry) for entry in tree.get("labels", {}).items()]
         channels = _read_channels(tree) if with_channels else ()
-    except (ValueError, TypeError, AttributeError, RecursionError):
+    except ValueError, TypeError, AttributeError, RecursionError:
         raise DataError(
             f'{path}: expected JSON with "labels": {{"background": 0, "liver": 1, …}}, and '
             'optionally "channel_names": {"0": "CT", …}; correct or remove it'

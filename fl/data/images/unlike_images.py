@@ -78,7 +78,7 @@ def _compare_volume(
 
     # `data.image_size` may have cropped the training volumes as much.
     if crop and (header.size > np.maximum(crop, profile.size_max or crop)).any():
-        seen = format_size(tuple(map(min, crop, header.size)))
+        seen = format_size(tuple(map(min, crop, header.size, strict=False)))
         yield "size", f"the model sees the central {seen} of its {format_size(header.size)} voxels"
 
 

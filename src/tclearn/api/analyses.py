@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import fields, replace
 from os import PathLike
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from tclearn.analysis.assessment.security_comparison import compare_with_security
 from tclearn.analysis.quorums.inputs import (
@@ -39,8 +39,6 @@ if TYPE_CHECKING:
 
 FINDINGS_MAX = 10
 """The maximum number of audit findings that are printed; the report object keeps them all."""
-
-_Kind = TypeVar("_Kind")
 
 
 class PrintedAudit(Displayable, AuditReport):
@@ -201,6 +199,6 @@ def analyse_quorums(
     return convert(PrintedQuorums, analyse(graph, share_time_limit(limit_us), failed, groups))
 
 
-def convert(kind: type[_Kind], result: Any) -> _Kind:
+def convert[Kind](kind: type[Kind], result: Any) -> Kind:
     """Copy the fields of a dataclass instance into a new instance of `kind`."""
     return kind(**{each.name: getattr(result, each.name) for each in fields(result)})

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from functools import wraps
 from pathlib import Path
-from typing import Annotated, Any, Final, TypeVar, get_args
+from typing import Annotated, Any, Final, get_args
 
 import typer
 from typer.core import TyperCommand, TyperGroup
@@ -19,8 +19,6 @@ from .archives import open_archives
 from .groups import COMMAND_GROUPS
 from .hints import hint_for_command, hint_for_setting
 from .output import reserve_stdout, show
-
-_Function = TypeVar("_Function", bound=Callable[..., Output])
 
 SENTENCE_MAX: Final = 200
 """The maximum length of a command's summary in the help, where it may wrap over lines."""
@@ -114,13 +112,13 @@ def group(description: str, *examples: str, cls: type[Commands] = Commands) -> t
     )
 
 
-def command(
+def command[Function: Callable[..., Output]](
     parent: typer.Typer,
     *examples: str,
     name: str | None = None,
     json: bool = True,
     runs_code: bool = False,
-) -> Callable[[_Function], _Function]:
+) -> Callable[[Function], Function]:
     """Register a function as a command: its parameters are the options, its docstring the help.
 
     Args:
@@ -136,7 +134,7 @@ def command(
     if json:
         flags.append(_flag("json", "Print the result as JSON."))
 
-    def register(function: _Function) -> _Function:
+    def register(function: Function) -> Function:
         @wraps(function)
         def invoke(*, json: bool = False, allow_code: bool = False, **options: Any) -> None:
             with (

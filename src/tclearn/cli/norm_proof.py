@@ -4,7 +4,6 @@ import secrets
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 import numpy as np
 
@@ -27,8 +26,6 @@ from tclearn.crypto.norm_proof.wire import encode_proof
 from tclearn.crypto.norm_proof.witness import fill, randomness_slack
 from tclearn.exit_status import choose_status
 from tclearn.formatting.parts import Facts, Output, Table, Text, bad, good
-
-Result = TypeVar("Result")
 
 LENGTH_MIN = 2
 """The minimum vector length; the forgery that exceeds the norm bound needs two values."""
@@ -186,7 +183,7 @@ def _random_update(params: Params) -> Ints:
     return np.trunc(values).astype(np.int64)
 
 
-def _time_call(work: Callable[[], Result]) -> tuple[Result, int]:
+def _time_call[Result](work: Callable[[], Result]) -> tuple[Result, int]:
     start = time.perf_counter_ns()
     result = work()
     return result, (time.perf_counter_ns() - start) // 1000

@@ -29,7 +29,7 @@ class _Words(ISeedSequence):
 
     def generate_state(
         self, n_words: int, dtype: npt.DTypeLike = np.uint64
-    ) -> npt.NDArray[np.uint64 | Any]:
+    ) -> np.ndarray[Any, Any]:
         """Return the first words: PCG64 asks for four of 64 bits, which is the whole digest."""
         words = np.frombuffer(self._words, "<u8", n_words)
         return words.astype(dtype, copy=False)

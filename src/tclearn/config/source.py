@@ -77,7 +77,7 @@ def _similar_files(path: Path) -> list[str]:
     """The YAML file with the most similar name in the folder of a missing one, if any."""
     try:
         names = sorted(file.name for file in path.parent.glob("*.y*ml"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
     near = get_close_matches(path.stem, {Path(name).stem for name in names}, n=1, cutoff=0.8)
     return [str(path.parent / name) for name in names if Path(name).stem in near]

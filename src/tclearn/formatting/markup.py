@@ -106,7 +106,10 @@ def _table(table: Table) -> Markup:
     element = tag(
         "table",
         tag("thead", tag("tr", *headings)) if any(table.columns) else None,
-        tag("tbody", *(tag("tr", *map(_cell, row, table.columns)) for row in table.rows)),
+        tag(
+            "tbody",
+            *(tag("tr", *map(_cell, row, table.columns, strict=False)) for row in table.rows),
+        ),
         id=f"table-{table.key}" if table.key else None,
         class_="wordy" if wordy else None,
     )

@@ -47,7 +47,7 @@ def _read_hospitals(function: Plugin, result: Any, patient_count: int, count: in
     expected = f"a hospital from 0 to {count - 1} for each of the {patient_count} labels"
     try:
         numbers = np.asarray(result)
-    except (TypeError, ValueError, RuntimeError):  # such as a list of rows for each hospital
+    except TypeError, ValueError, RuntimeError:  # such as a list of rows for each hospital
         function.refuse(expected, f"a {type(result).__name__} that is no array of numbers")
     if numbers.dtype.kind not in "biuf":
         function.refuse(expected, f"{result!r:.60}")

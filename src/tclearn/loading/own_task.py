@@ -152,7 +152,7 @@ class OwnTask(Task):
         result = self._call(method, *arguments)
         try:
             return np.asarray(result.numpy() if torch.is_tensor(result) else result, np.float64)
-        except (TypeError, ValueError, RuntimeError):
+        except TypeError, ValueError, RuntimeError:
             self._refuse(method, "an array of numbers", result)
 
     def _refuse(self, method: str, expected: str, result: object) -> Never:

@@ -82,7 +82,7 @@ def brute_force(run, steps, world, found, done=0):
         found[done].add(outcome(steps[done - 1], replicas))
     if done < len(steps):
         inputs = [choices(run, steps[done], each, replicas) for each in replicas]
-        for following in product(*map(partial(successors, run), world, inputs)):
+        for following in product(*map(partial(successors, run), world, inputs, strict=True)):
             brute_force(run, steps, following, found, done + 1)
 
 

@@ -44,7 +44,8 @@ def _time_rounds(program: subprocess.Popen[str], round_count: int, *arguments: o
 
 
 def _format_cell(times_s: Sequence[float], units_s: Sequence[float]) -> str:
-    return f"{1000 * median(times_s):.1f} ms | {median(map(truediv, times_s, units_s)):.2f}"
+    ratio = median(map(truediv, times_s, units_s, strict=True))
+    return f"{1000 * median(times_s):.1f} ms | {ratio:.2f}"
 
 
 def print_comparison(folder: Path, byzfl: Path | None, turn_count: int) -> None:

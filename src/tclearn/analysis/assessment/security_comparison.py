@@ -55,7 +55,7 @@ def measure_security(run: RunResult) -> dict[str, int | None]:
 def _measure_if_readable(run: RunResult) -> RunMeasurements | None:
     try:
         return measure(run)
-    except (ReportError, LedgerError, CryptoError):
+    except ReportError, LedgerError, CryptoError:
         return None
 
 

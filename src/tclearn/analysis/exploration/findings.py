@@ -6,7 +6,6 @@ termination or another checked property. Its trace tells the user what happens i
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from tclearn.consensus.proofs.forensics import Signed, convict
 from tclearn.crypto.keys.identity import NodeId
@@ -16,18 +15,16 @@ from tclearn.simulation.engine.protocols import protocol_kind
 from ..history.steps import History
 from .system import System
 
-CaseT_co = TypeVar("CaseT_co", covariant=True)
-
 
 @dataclass(frozen=True, slots=True)
-class Counterexample(Generic[CaseT_co]):
+class Counterexample[CaseT]:
     """A case that violates a property, both as found and after minimisation."""
 
     violation: Violation
     """The violation in the minimised case."""
-    case: CaseT_co
+    case: CaseT
     """The minimised case."""
-    first: CaseT_co
+    first: CaseT
     """The case as the search found it."""
 
 

@@ -85,7 +85,7 @@ def find_broken_routes(scenario: Scenario) -> BrokenRoutes | None:
     """The broken routes of a stored run; None if a file of its network cannot be read."""
     try:
         links = resolve_links(scenario.network, scenario.hospitals, scenario.seed, scenario.faults)
-    except (ScenarioError, SimulationError):
+    except ScenarioError, SimulationError:
         return None
     return BrokenRoutes(links)
 

@@ -41,7 +41,7 @@ def are_updates_near(spec: ModelSpec, base: bytes, ours: bytes, theirs: bytes) -
     try:
         start = flatten(from_bytes(spec, base)).double()
         first, second = delta_from_bytes(spec, ours), delta_from_bytes(spec, theirs)
-    except (UpdateError, WeightsError):
+    except UpdateError, WeightsError:
         return False
     return _are_near(start + first, start + second)
 

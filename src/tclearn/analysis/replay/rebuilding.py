@@ -74,7 +74,7 @@ def rebuild(
     if plan.combination is not None and before.genesis.format.lists_submitted:
         try:
             updates = _read_submitted(plan, blobs, before, candidate)
-        except (UpdateError, Violation):
+        except UpdateError, Violation:
             return Rebuilt(Flaw.NOT_COMBINED)  # the leader has named other files than were signed
         except BlobError:
             pass  # a shared copy of a run has no single updates

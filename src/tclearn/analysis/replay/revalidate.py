@@ -96,7 +96,7 @@ class _Replica:
         if data is not None and step.before is not None:
             try:
                 self._validators = self._cache.follow(data, step.before)
-            except (BlobError, WeightsError):
+            except BlobError, WeightsError:
                 return self._stop(step.after.height, "an accepted model cannot be read")
         body = step.block.core.body
         if isinstance(body, ModelCandidate):
@@ -321,7 +321,7 @@ class _Replica:
                 self._validators = self._cache.with_candidate(self._validators, core.body)
             if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate):
                 self._validators = self._cache.with_accepted(self._validators, core.body)
-        except (BlobError, WeightsError):
+        except BlobError, WeightsError:
             reason = f"the current model from height {core.height} on cannot be read"
             return self._stop(core.height + 1, reason)
         return True

@@ -123,7 +123,7 @@ class ValidationCache:
         if name not in self._rebuilt:
             try:
                 self._rebuilt[name] = rebuild(self._plan, self._blobs, before, candidate)
-            except (BlobError, WeightsError, ProofError):
+            except BlobError, WeightsError, ProofError:
                 self._rebuilt[name] = None  # a finding of level L3
         return self._rebuilt[name]
 
@@ -147,7 +147,7 @@ class ValidationCache:
             return False
         try:
             expected = self._plan.direction(self._blobs.get(before.model.file))
-        except (BlobError, WeightsError):
+        except BlobError, WeightsError:
             return False  # a finding of level L3
         return direction_digest(expected) != candidate.direction
 
@@ -192,7 +192,7 @@ class ValidationCache:
             spec, score = self._plan.model, self._plan.thresholds.score
             try:
                 weights = from_bytes(spec, self._blobs.get(file))
-            except (BlobError, WeightsError):
+            except BlobError, WeightsError:
                 return 0
             self._roundings[file, samples] = measure_rounding(spec, weights, samples, score)
         return self._roundings[file, samples]

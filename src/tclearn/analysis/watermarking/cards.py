@@ -199,7 +199,7 @@ def _compare_with_block(
     replica = ledger.resolve() if ledger.is_dir() else ledger.resolve().parent
     try:
         weights = without_extras(BlobStore(replica.parent.parent / BLOBS_FOLDER).get(recorded.file))
-    except (BlobError, StoreError):
+    except BlobError, StoreError:
         weights = None
     if weights is not None and _is_completion(file, weights, state.genesis.frozen):
         return None

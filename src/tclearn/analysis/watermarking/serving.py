@@ -90,7 +90,7 @@ def _choose_on_data(scenario: Scenario, run: Path, chain: ChainState, file: byte
             is_portable=is_portable(scenario, spec),
         )
         return choose_cut_off(spec, from_bytes(spec, file), cohort.global_set)
-    except (ScenarioError, FlError):
+    except ScenarioError, FlError:
         return None
 
 

@@ -82,7 +82,7 @@ def verify_statement(
     """
     try:
         payload, node, signature = _unpack_envelope(data)
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         raise MarkError("expected a signed statement, found something else") from None
     if node not in keys:
         raise MarkError(f"signed by {node[:64]!r}, which is not a member of the coalition")
@@ -91,7 +91,7 @@ def verify_statement(
         raise MarkError(f"the signature of {node} does not verify")
     try:  # a member signed the payload, but it may still be malformed
         subject, predicate = _read(payload, kind)
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         raise MarkError(f"{node} signed something other than a statement {kind}") from None
     return VerifiedStatement(NodeId(node), subject, predicate, key)
 

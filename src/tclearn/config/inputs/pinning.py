@@ -135,7 +135,7 @@ class Input:
             stats = map(os.stat, self.list_paths())
             # A copy may preserve the time of modification, but not that of the change.
             return hash(tuple((s.st_ino, s.st_size, s.st_mtime_ns, s.st_ctime_ns) for s in stats))
-        except (Error, OSError, ValueError):  # ValueError: a zero byte in the path
+        except Error, OSError, ValueError:  # ValueError: a zero byte in the path
             return None
 
     def _make_error(self, problem: str) -> InputChangedError:

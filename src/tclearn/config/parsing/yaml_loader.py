@@ -223,7 +223,7 @@ class _Reader:
                 yield event
         except AssertionError:
             raise self._error(line, "expected YAML 1.2; remove the line with %YAML") from None
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             problem = "an escape with \\U names no character; put the text in single quotes"
             raise self._error(line, problem) from None
 

@@ -145,7 +145,7 @@ def list_imports(source: bytes, package: str, *, as_script: bool = True) -> tupl
     """
     try:
         tree = ast.parse(source)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return ()  # running the file reports it
     tree.body = [node for node in tree.body if as_script or not _is_main_guard(node)]
     imports = []

@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from functools import lru_cache, partial
 from time import process_time
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from tclearn.config.inputs.pinning import Pins, current_pins, pinned_inputs
 from tclearn.config.user_code.permission import code_read
@@ -15,9 +15,6 @@ from tclearn.errors import Error
 
 from .choice import EngineChoice
 from .engine import await_result
-
-_Case = TypeVar("_Case")
-_Result = TypeVar("_Result")
 
 _Outcome = tuple[list[Any], Error | None, float]
 """The results of a batch up to the first error, that error, and the CPU seconds."""
@@ -40,12 +37,12 @@ class BatchMapper:
         if self._engine is not None:
             self._engine.close()
 
-    def map(
+    def map[Case, Result](
         self,
-        function: Callable[[_Case], _Result],
-        batches: Iterator[Sequence[_Case]],
+        function: Callable[[Case], Result],
+        batches: Iterator[Sequence[Case]],
         ahead: Callable[[int], int],
-    ) -> Generator[_Result, None, None]:
+    ) -> Generator[Result]:
         """Yield the result of each case in order, or raise its error.
 
         Args:
@@ -62,7 +59,7 @@ class BatchMapper:
         pins = dict(current_pins())
         submit = partial(engine.submit, _map_batch, code_read(), pins, pickle.dumps(function))
         calls = ((batch, submit(_load_once, batch)) for batch in batches)
-        in_flight: deque[tuple[Sequence[_Case], Future[_Outcome]]] = deque()
+        in_flight: deque[tuple[Sequence[Case], Future[_Outcome]]] = deque()
         try:
             for batch, future in _read_ahead(calls, ahead, in_flight):
                 # A lost batch needs a new copy, since that of a worker may have seen later cases.
@@ -81,9 +78,9 @@ IN_PROCESS: Final = BatchMapper()
 """The mapper that computes everything in this process, without workers."""
 
 
-def _read_ahead(
-    items: Iterator[_Case], ahead: Callable[[int], int], queue: deque[_Case]
-) -> Iterator[_Case]:
+def _read_ahead[Case](
+    items: Iterator[Case], ahead: Callable[[int], int], queue: deque[Case]
+) -> Iterator[Case]:
     """Yield the items through a queue, which is first filled to the length that `ahead` gives."""
     for finished_count in itertools.count():
         missing_count = max(0, ahead(finished_count) - len(queue))

@@ -39,7 +39,7 @@ def _read_address(file: Path) -> str:
         return str(json.loads(read_bytes(file, str(file), _FILE_SIZE_MAX))["address"])
     except ScenarioError as error:
         raise EngineError(str(error)) from None
-    except (KeyError, RecursionError, TypeError, ValueError):
+    except KeyError, RecursionError, TypeError, ValueError:
         raise EngineError(
             f"{file}: holds no address; write it with: dask scheduler --scheduler-file FILE"
         ) from None

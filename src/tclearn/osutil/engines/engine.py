@@ -7,13 +7,11 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Final, Literal, Protocol, TypeVar, runtime_checkable
+from typing import Any, Final, Literal, Protocol, runtime_checkable
 
 from tclearn.errors import Error
 
 from ..workers import POLL_S
-
-_Result = TypeVar("_Result")
 
 EngineName = Literal["local", "dask"]
 """The engines by name."""
@@ -90,7 +88,7 @@ def has_failed(done: Future[Any]) -> bool:
     return done.cancelled() or done.exception() is not None
 
 
-def vet(done: Future[_Result], check: Callable[[_Result], None]) -> Future[_Result]:
+def vet[Result](done: Future[Result], check: Callable[[Result], None]) -> Future[Result]:
     """Return a call that has ended, or a failed one if `check` refuses the worker of its result."""
     try:
         if not has_failed(done):
@@ -111,12 +109,12 @@ def naming_lost_call(name: str) -> Iterator[None]:
         raise
 
 
-def await_result(
+def await_result[Result](
     engine: Engine,
-    future: Future[_Result],
-    resubmit: Callable[[], Future[_Result]],
+    future: Future[Result],
+    resubmit: Callable[[], Future[Result]],
     raise_if_stopped: Callable[[], None] = lambda: None,
-) -> _Result:
+) -> Result:
     """Wait for the result of a call, which is made again if its worker was lost.
 
     Raises:

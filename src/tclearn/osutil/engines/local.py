@@ -53,7 +53,7 @@ class LocalEngine:
             pool = self._choose_pool(call)
             try:
                 future = pool.submit(function, *arguments)
-            except (BrokenProcessPool, ValueError, OSError):
+            except BrokenProcessPool, ValueError, OSError:
                 # A pool that breaks while it starts a worker closes the pipes that were for it.
                 self._replace(pool)
                 continue

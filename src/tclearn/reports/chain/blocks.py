@@ -95,7 +95,7 @@ def read_blocks(directory: Path) -> Iterator[StoredBlock]:
                 return
             block, core_hash = decode_block(record.payload)
             yield StoredBlock(block, core_hash, len(record.payload))
-    except (StoreError, Violation):
+    except StoreError, Violation:
         return  # the audit reports the cause
 
 

@@ -84,7 +84,7 @@ def draw_votes(
         }
 
         title = "Verdicts" if len(tree.branches) == 1 else f"Branch {number}"
-        headings = tag("tr", tag("th", title), *map(_draw_heading, heights, blocks))
+        headings = tag("tr", tag("th", title), *map(_draw_heading, heights, blocks, strict=False))
         body = tag("tbody", *_draw_rows(rows, rows_max))
         yield tag("table", tag("thead", headings), body, class_="votes")
 

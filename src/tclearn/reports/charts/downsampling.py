@@ -1,17 +1,15 @@
 """Groups the heights of a long run, so that its charts stay small and readable."""
 
 from collections.abc import Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 PLACES_MAX: Final = 60
 """The maximum number of columns in a chart with one column per block; more blocks are grouped."""
 POINTS_MAX: Final = 120
 """The most points of one kind in a chart."""
 
-_Item = TypeVar("_Item")
 
-
-def split_into_groups(items: Sequence[_Item], most: int) -> list[Sequence[_Item]]:
+def split_into_groups[Item](items: Sequence[Item], most: int) -> list[Sequence[Item]]:
     """Cut items into at most `most` consecutive groups of equal length; the last may be shorter."""
     length = max(1, -(-len(items) // most))
     return [items[start : start + length] for start in range(0, len(items), length)]

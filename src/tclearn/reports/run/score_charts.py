@@ -186,7 +186,7 @@ def _chart(
         name="coalition",
         values=tuple(_fraction(score.score) for score in scores),
         role="global",
-        notes=tuple(map(_describe, rows, scores)),
+        notes=tuple(map(_describe, rows, scores, strict=False)),
         low=tuple(_fraction(score.interval[0]) if score.interval else None for score in scores),
         high=tuple(_fraction(score.interval[1]) if score.interval else None for score in scores),
     )

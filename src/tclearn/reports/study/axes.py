@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product
 from types import MappingProxyType
-from typing import Final, TypeAlias, TypeVar
+from typing import Final, TypeAlias
 
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.results_schema import CellResult, StudyFacts, ThresholdResult
@@ -22,7 +22,6 @@ Where: TypeAlias = Mapping[str, Value]
 """One value for each of some axes."""
 THIRD_MARK: Final = ("one third", 1 / 3)
 """The label and the position of the mark on an axis of shares."""
-_Entry = TypeVar("_Entry", CellResult, ThresholdResult)
 
 FAULTY: Final = "faulty"
 """The axis of the number of faulty hospitals."""
@@ -151,7 +150,9 @@ def _make_key(key: str, words: Sequence[str], number: int) -> str:
     return f"{key}-{number + 1:02d}-{joined}" if joined else key
 
 
-def select_at(entries: Sequence[_Entry], where: Where) -> list[_Entry]:
+def select_at[Entry: (CellResult, ThresholdResult)](
+    entries: Sequence[Entry], where: Where
+) -> list[Entry]:
     """The entries at a point; values match only if they have the same type."""
     return [
         entry

@@ -107,7 +107,7 @@ def _read_facts(folder: Path) -> ToleranceFacts:
         first = error.errors(include_url=False, include_input=False)[0]
         place = ".".join(map(str, first["loc"])) or "the file"
         raise ReportError(f"{file} is damaged: {place}: {first['msg']}") from None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ReportError(f"{file} is damaged: it is not JSON") from None
     if facts.thresholds.keys() != FAILURES.keys():
         raise ReportError(f"{file} is damaged: expected the failures {', '.join(FAILURES)}")

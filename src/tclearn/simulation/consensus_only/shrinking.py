@@ -5,15 +5,13 @@ Source: Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 TRIES_MAX: Final = 10_000
 """The most candidates that are tried for one counterexample."""
 
-Item = TypeVar("Item")
 
-
-def shrink(
+def shrink[Item](
     example: Item, smaller: Callable[[Item], Iterable[Item]], fails: Callable[[Item], bool]
 ) -> Item:
     """Replace a failing example by the first smaller one that fails, until there is none."""
@@ -27,14 +25,16 @@ def shrink(
     return example
 
 
-def ddmin(items: Sequence[Item], fails: Callable[[tuple[Item, ...]], bool]) -> tuple[Item, ...]:
+def ddmin[Item](
+    items: Sequence[Item], fails: Callable[[tuple[Item, ...]], bool]
+) -> tuple[Item, ...]:
     """Reduce a failing list to a failing one from which no single item can be removed."""
     start = _Cursor(tuple(items), len(items), len(items))
     return shrink(start, _Cursor.removals, lambda cursor: fails(cursor.items)).items
 
 
 @dataclass(frozen=True, slots=True)
-class _Cursor(Generic[Item]):
+class _Cursor[Item]:
     """A list, and the chunk to remove next: a success does not restart the sweep."""
 
     items: tuple[Item, ...]

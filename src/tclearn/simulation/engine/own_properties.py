@@ -8,7 +8,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from inspect import isfunction, signature
-from typing import Any, Final, Literal, TypeVar
+from typing import Any, Final, Literal
 
 from tclearn.config.user_code.plugins import STEP_SECONDS_MAX, Plugin
 
@@ -31,20 +31,18 @@ NOTES: Final[Mapping[str, str]] = {
 _KIND: Final = "tclearn_property"
 """The attribute that marks a function as a property."""
 
-_FunctionT = TypeVar("_FunctionT")
 
-
-def always(function: _FunctionT) -> _FunctionT:
+def always[FunctionT](function: FunctionT) -> FunctionT:
     """Declare an invariant: of each honest hospital (``self``), or of the list of them all."""
     return _declare(function, "always")
 
 
-def sometimes(function: _FunctionT) -> _FunctionT:
+def sometimes[FunctionT](function: FunctionT) -> FunctionT:
     """Declare a state that some run must reach: at one honest hospital (``self``), or at all."""
     return _declare(function, "sometimes")
 
 
-def _declare(function: _FunctionT, kind: Kind) -> _FunctionT:
+def _declare[FunctionT](function: FunctionT, kind: Kind) -> FunctionT:
     plain = getattr(function, "__func__", function)  # inside a staticmethod
     if not isfunction(plain) or len(signature(plain).parameters) != 1:
         raise TypeError(f"@{kind} expects a function of one parameter: self, or hospitals")

@@ -279,5 +279,5 @@ def _read_note(path: Path) -> Note | None:
     """A checkpoint; None if it is missing or damaged."""
     try:
         return parse_note(read_regular(path, NOTE_SIZE_MAX))
-    except (OSError, LedgerError):
+    except OSError, LedgerError:
         return None

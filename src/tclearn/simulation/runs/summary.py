@@ -382,7 +382,7 @@ def read_summary_json(run: Path) -> dict[str, Any]:
         document = json.loads(read_regular(file, SUMMARY_SIZE_MAX))
     except OSError as error:
         raise ReportError(f"cannot read {file}: {error.strerror}") from None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ReportError(f"{file} is damaged: it is not JSON") from None
     if not isinstance(document, dict) or not isinstance(document.get("status"), str):
         raise ReportError(f"{file} is not the summary of a run: it has no status")

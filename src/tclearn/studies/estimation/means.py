@@ -103,7 +103,7 @@ def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) ->
     """Estimate a measure in `rows` minus that in `others`, over the seeds that both measured."""
     pairs = [
         (one, other)
-        for one, other in map(match_targets, rows, others)
+        for one, other in map(match_targets, rows, others, strict=False)
         if one.get(of) is not None and other.get(of) is not None
     ]
     gaps = [one[of] - other[of] for one, other in pairs]

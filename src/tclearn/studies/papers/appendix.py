@@ -6,7 +6,7 @@ Each measurement is saved in the study's directory as soon as it is made, so `--
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -16,8 +16,6 @@ from tclearn.osutil.files import cannot_write
 from ..storage.store import APPENDIX_FOLDER
 
 _SIZE_MAX: Final = 2**20
-
-_Result = TypeVar("_Result")
 
 
 class Measurements:
@@ -29,7 +27,7 @@ class Measurements:
         self.total = 0
         """The expected number of measurements, for the progress bar."""
 
-    def get(self, name: str, kind: type[_Result], measure: Callable[[], _Result]) -> _Result:
+    def get[Result](self, name: str, kind: type[Result], measure: Callable[[], Result]) -> Result:
         """Return a measurement; make and save it if it is missing or damaged.
 
         Raises:

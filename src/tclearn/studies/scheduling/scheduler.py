@@ -131,7 +131,7 @@ class _Coordinator:
                 return True
             try:
                 self._gather(engine, POLL_S)
-            except (EngineError, InputChangedError):
+            except EngineError, InputChangedError:
                 self._keep_finished()  # save the results of the other workers
                 raise
 

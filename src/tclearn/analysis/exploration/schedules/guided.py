@@ -93,7 +93,7 @@ class GuidedSearch:
         self._transitions: set[Hashable] = set()
         self._histories: set[Hashable] = set()
 
-    def runs(self, workers: BatchMapper = IN_PROCESS) -> Generator[AttackResult, None, None]:
+    def runs(self, workers: BatchMapper = IN_PROCESS) -> Generator[AttackResult]:
         """Play run after run, without end.
 
         Raises:

@@ -246,13 +246,15 @@ class _Expansion:
     def expand(self, state: _State) -> Iterator[_State]:
         """Add the successors of a state to the frontier, and yield those that are new."""
         offers = [self._offers(hospital, state) for hospital in state.hospitals]
-        for outcomes in product(*map(self._compute_outcomes, state.hospitals, offers)):
+        for outcomes in product(*map(self._compute_outcomes, state.hospitals, offers, strict=True)):
             keys, choices, sizes = zip(*outcomes, strict=True)
             key = tuple(sorted(keys)) if self._anonymous else (state.placement, keys)
             if key in self._states:
                 self._states[key].cases += state.cases * prod(sizes)
             else:
-                hospitals = tuple(map(self._successor, state.hospitals, offers, choices))
+                hospitals = tuple(
+                    map(self._successor, state.hospitals, offers, choices, strict=True)
+                )
                 self._states[key] = _State(state.placement, hospitals, state.cases * prod(sizes))
                 yield self._states[key]
 

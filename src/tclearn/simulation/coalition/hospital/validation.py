@@ -143,7 +143,7 @@ def _rebuild(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Flaw | None
     if slot.plan.combination is not None:  # a filter, a selection or a rule: all updates travel
         try:
             inputs = slot.proposals.read_submitted(candidate, draft)
-        except (UpdateError, Violation):
+        except UpdateError, Violation:
             # Others have refused this draft on arrival; a leader that forges validates its own.
             return Flaw.NOT_COMBINED
     elif slot.plan.norm is not None:

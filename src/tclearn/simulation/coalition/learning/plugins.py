@@ -251,7 +251,7 @@ def load_check(name: str) -> Check:
         verdict = call_without_rng(function, crc32(before), *models, as_tensors(spec, patients))
         try:
             return bool(verdict)
-        except (TypeError, ValueError, RuntimeError):
+        except TypeError, ValueError, RuntimeError:
             function.refuse("true or false", _describe(verdict))
 
     return run
@@ -297,7 +297,7 @@ def to_tensor(
     """The result of a user's function, as numbers of a shape in which -1 is any length."""
     try:
         numbers = torch.as_tensor(result).detach().float()
-    except (TypeError, ValueError, RuntimeError):
+    except TypeError, ValueError, RuntimeError:
         numbers = torch.empty(0, 0, 0, 0, 0)
     fits = numbers.dim() == len(shape) and all(
         wanted in (-1, size) for wanted, size in zip(shape, numbers.shape, strict=True)

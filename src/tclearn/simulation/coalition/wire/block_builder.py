@@ -9,7 +9,6 @@ ballot or view numbers.
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from tclearn.consensus.proofs.certificate import decided_value
 from tclearn.consensus.statements import (
@@ -36,8 +35,6 @@ from tclearn.ledger.seal_verification import SealContext
 from tclearn.ledger.state import ChainState
 
 from .messages import Draft
-
-_Entry = TypeVar("_Entry")
 
 
 def absent_core(state: ChainState, timeout_us: int) -> Core:
@@ -117,7 +114,7 @@ def _certificate(votes: Sequence[VoteSeal]) -> tuple[VoteSeal, ...]:
     return _by_node(best_votes)
 
 
-def _by_node(seals: Mapping[NodeId, _Entry]) -> tuple[_Entry, ...]:
+def _by_node[Entry](seals: Mapping[NodeId, Entry]) -> tuple[Entry, ...]:
     return tuple(seals[node] for node in sorted(seals))
 
 

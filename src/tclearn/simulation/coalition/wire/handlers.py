@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from tclearn.config.faults import hospital_of
 from tclearn.crypto.keys.identity import NodeId
@@ -15,13 +15,13 @@ from ...engine.payload import Effect
 Handler = Callable[[str, Any], Iterable[Effect]]
 """Takes the sender and the message. Raises `SignatureError` or `Violation` to refuse it."""
 
-_Method = TypeVar("_Method", bound=Callable[[Any, str, Any], Iterable[Effect]])
 
-
-def handles(*kinds: type[WireMessage]) -> Callable[[_Method], _Method]:
+def handles[Method: Callable[[Any, str, Any], Iterable[Effect]]](
+    *kinds: type[WireMessage],
+) -> Callable[[Method], Method]:
     """Mark a method as the handler of these message types."""
 
-    def mark(method: _Method) -> _Method:
+    def mark(method: Method) -> Method:
         vars(method)["handles"] = kinds
         return method
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import fields, replace
 from functools import lru_cache
 from secrets import token_bytes
-from typing import Any, TypeVar
+from typing import Any
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from tclearn.crypto.errors import EncodingError
@@ -24,8 +24,6 @@ from tclearn.ledger.format.block import Block, decode_block, encode_block, launc
 from tclearn.ledger.format.restart import count_barriers, derive_signing_id, follows_barrier
 from tclearn.ledger.format.seal import NodeSeal, Restart
 from tclearn.ledger.membership import Membership
-
-_Part = TypeVar("_Part", bound=Evidence | SignedUpdate)
 
 NonceOf = Callable[[int], Digest | None]
 """Gives the restart nonce of a slot."""
@@ -111,11 +109,11 @@ def evidence_as_sent(file: bytes) -> bytes:
     """A file of evidence as it counts on the wire."""
     try:
         return encode_evidence(_without_nonces(decode_evidence(file)))
-    except (EncodingError, Violation):
+    except EncodingError, Violation:
         return file
 
 
-def _without_nonces(evidence: _Part) -> _Part:
+def _without_nonces[Part: Evidence | SignedUpdate](evidence: Part) -> Part:
     changes: dict[str, Any] = {}
     for field in fields(evidence):
         part = getattr(evidence, field.name)

@@ -38,7 +38,7 @@ def warn_of_mean_risk(
     if not len(wrong):
         return
 
-    rarest = wrong[rates[wrong].argmin()]
+    rarest = int(wrong[rates[wrong].argmin()])
     cause = _guess_cause(scenario, understates_rare_class=risks[rarest] < rates[rarest])
     label = 1 if is_binary else rarest
     direction = "high" if risks[label] > rates[label] else "low"

@@ -34,7 +34,7 @@ class WireMeter(Wiretap):
         try:
             if receivers and self.counted is not None:
                 super().sent(sender, receivers, message)
-        except (EncodingError, SimulationError):  # too large, or of a user's protocol
+        except EncodingError, SimulationError:  # too large, or of a user's protocol
             self.counted = None
 
     def record(self, frame: WireFrame) -> None:

@@ -41,7 +41,7 @@ def resume_points(path: Path) -> Mapping[str, Resume]:
             # A copy that was kept elsewhere has no coverage, and is no replica of the run.
             if "covered" not in replica or replica["covered"]["checkpoint"] is not None
         }
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         raise StoreError(f"{path} is not the JSON report of an audit") from None
 
 
@@ -111,7 +111,7 @@ def _read_earlier_anchor(path: Path) -> Anchor | None:
     """The anchor next to the run, which a newer one of the same run replaces."""
     try:
         return parse_anchor(read_regular(path, ANCHOR_SIZE_MAX))
-    except (OSError, AnchorError):
+    except OSError, AnchorError:
         return None
 
 

@@ -33,7 +33,7 @@ def read_columns(
             header, *rows = csv.reader(lines, strict=True)
     except OSError as error:
         raise ReportError(f"cannot read {path}: {error.strerror}") from None
-    except (ValueError, csv.Error):
+    except ValueError, csv.Error:
         raise _damage_error(path, "it is not a CSV table") from None
     if others is not None:
         names = list(map(unescape_cell, header))
@@ -52,7 +52,7 @@ def read_columns(
         place = header.index(name)
         try:
             table[name] = [_PARSERS[kind](row[place]) for row in rows]
-        except (ValueError, KeyError):
+        except ValueError, KeyError:
             raise _damage_error(
                 path, f"column {name} holds a value that is not of type {kind}"
             ) from None

@@ -10,7 +10,7 @@ import json
 from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from tclearn.crypto.digest import sha256
 from tclearn.fl.data.dataset import PixelNames
@@ -31,8 +31,6 @@ from ...engine.directory import RunDirectory
 
 PREPROCESSING_FILE: Final = "preprocessing.json"
 _SIZE_MAX: Final = 2**30
-
-_T = TypeVar("_T")
 
 
 def write_preprocessing(
@@ -91,7 +89,7 @@ def parse_content(file: bytes) -> Any:
     return json.loads(file)["content"]
 
 
-def _read(run: Path, genesis: Genesis, decode: Callable[[Mapping[str, Any]], _T]) -> _T | None:
+def _read[T](run: Path, genesis: Genesis, decode: Callable[[Mapping[str, Any]], T]) -> T | None:
     file = run / PREPROCESSING_FILE
     try:
         document = json.loads(read_regular(file, _SIZE_MAX))
@@ -102,7 +100,7 @@ def _read(run: Path, genesis: Genesis, decode: Callable[[Mapping[str, Any]], _T]
         return None
     except OSError as error:
         raise StoreError(f"cannot read {file}: {error.strerror}") from None
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         pass  # it gets the same message as any other change
     raise StoreError(
         f"{file} is damaged or belongs to another run; restore it, or remove it to have the "

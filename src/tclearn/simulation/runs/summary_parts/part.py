@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Generic, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from tclearn.config.scenario import Scenario
@@ -13,8 +13,6 @@ if TYPE_CHECKING:
 
 Lines: TypeAlias = Iterator[tuple[str, str]]
 """Lines of a run's summary, each a label and its text."""
-
-_Value = TypeVar("_Value")
 
 
 class Detail(NamedTuple):
@@ -55,16 +53,16 @@ class StoppedRun:
 
 
 @dataclass(frozen=True, slots=True)
-class SummaryPart(Generic[_Value]):
+class SummaryPart[Value]:
     """A field of a run's summary, with the functions that measure and describe its value."""
 
     field: str
     """The name of the field in `Summary`, which is its key in ``run.json``."""
-    measure: Callable[[StoppedRun], _Value | None] | None = None
+    measure: Callable[[StoppedRun], Value | None] | None = None
     """Returns the value, or None if the run lacks the feature.
 
     An audit calls it again, so it must not depend on the clock or on the name of the run's folder.
     A part has no such function if its field is set at another moment of the run.
     """
-    describe: Callable[[_Value], Lines] | None = None
+    describe: Callable[[Value], Lines] | None = None
     """Yields the lines for a value that is not None. Without it, the part has no line."""

@@ -10,7 +10,7 @@ import re
 from dataclasses import asdict, dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import Annotated, ClassVar, Final, TypeVar
+from typing import Annotated, ClassVar, Final
 
 from pydantic import Field, TypeAdapter, ValidationError
 
@@ -112,7 +112,6 @@ class ResultFile:
 
 
 VaultFile = SecretKeyFile | PublicKeyFile | VisitFile | ModelFile | ResultFile
-_File = TypeVar("_File", bound=VaultFile)
 
 
 def fingerprint(owner: bytes) -> str:
@@ -129,7 +128,7 @@ def to_bytes(file: VaultFile) -> bytes:
     return content + hashlib.sha256(content).digest()
 
 
-def read(kind: type[_File], path: Path) -> _File:
+def read[File: VaultFile](kind: type[File], path: Path) -> File:
     """Read a file of one kind.
 
     Raises:
@@ -157,5 +156,5 @@ def read(kind: type[_File], path: Path) -> _File:
         raise VaultError(f"{path} is cut short or damaged; restore it from a copy")
     try:
         return TypeAdapter(kind).validate_python(decode(content[header.end() :]))
-    except (EncodingError, ValidationError):
+    except EncodingError, ValidationError:
         raise VaultError(f"{path} is a malformed {kind.KIND}") from None

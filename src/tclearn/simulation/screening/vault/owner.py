@@ -115,7 +115,7 @@ class VaultOwner:
     def _open_cells(self, sealed: bytes, number: int, where: str) -> dict[str, str]:
         try:
             cells: dict[str, str] = json.loads(self._box.decrypt(sealed, b"%d" % number))
-        except (CryptoError, ValueError):  # PyNaCl raises the latter for a short message
+        except CryptoError, ValueError:  # PyNaCl raises the latter for a short message
             raise VaultError(f"{where} was altered") from None
         return cells
 

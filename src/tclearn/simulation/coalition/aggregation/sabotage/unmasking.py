@@ -121,5 +121,5 @@ class SabotagedUnmasking(Unmasking):
         if node != self._saboteur.find_saboteurs(build_roster(self._slot.state).nodes)[-1]:
             return ()  # it has forged too, and the colluder who would back it was left out
         checked_pairs = dispute.draw({**dispute.responses, node: self._masked_update.response})
-        forged_pairs = map(pair_of, self._allies, [*self._allies[1:], node])
+        forged_pairs = map(pair_of, self._allies, [*self._allies[1:], node], strict=False)
         return super()._reveal_vectors() if set(forged_pairs).isdisjoint(checked_pairs) else ()
