@@ -74,13 +74,14 @@ print(frozen > 10_000, alive())
 
 
 @pytest.mark.skipif(not find_spec("triton"), reason="only torch for GPUs brings triton")
-def test_the_compiler_of_torch_reports_no_leaks_at_the_exit():
-    code = """
+@pytest.mark.parametrize("last", ["gc.collect()", "pass"])
+def test_the_compiler_of_torch_reports_no_leaks_at_the_exit(last):
+    code = f"""
 import gc
 from tclearn.osutil.gc_tuning import collect_rarely
 collect_rarely()
 import triton
-gc.collect()
+{last}
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
     assert (done.returncode, done.stderr) == (0, "")

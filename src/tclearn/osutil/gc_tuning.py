@@ -30,13 +30,13 @@ def collect_rarely() -> None:
             gc.freeze()
         module_count = len(sys.modules)
 
+    def skip_final_scans() -> None:
+        gc.callbacks.remove(freeze_imported)
+        if "triton" in sys.modules:  # torch's compiler loads it, and it prints what is not freed
+            gc.unfreeze()
+        else:
+            gc.freeze()
+
     gc.set_threshold(*THRESHOLDS)
     gc.callbacks.append(freeze_imported)
-    atexit.register(_skip_final_scans)
-
-
-def _skip_final_scans() -> None:
-    if "triton" in sys.modules:  # torch's compiler loads it, and it prints whatever is not freed
-        gc.unfreeze()
-    else:
-        gc.freeze()
+    atexit.register(skip_final_scans)
