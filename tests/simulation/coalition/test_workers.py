@@ -146,14 +146,16 @@ class Task:
         return self.distance(self.shifted(outputs), targets) / self.scale
 """
 LOADING_LOOP = """
-import torch
+import sys, torch
 from torch.utils.data import DataLoader
 
 class Batches(list):
     pass
 
 def train(model, round):
-    for inputs, targets in DataLoader(Batches(round.batches()), None, num_workers=1):
+    # Only a forked process can have a lambda.
+    options = {"collate_fn": lambda batch: batch} if sys.platform == "linux" else {}
+    for inputs, targets in DataLoader(Batches(round.batches()), None, num_workers=1, **options):
         model.zero_grad()
         round.loss(model(inputs), targets).backward()
         with torch.no_grad():
