@@ -232,3 +232,16 @@ def test_a_spawned_data_loader_gets_the_data_and_the_users_classes(tmp_path):
     write_scenario(tmp_path, training=SMALL["training"] | {"loop": "loop.py"})
     succeed(*RUN, "r", cwd=tmp_path)
     assert load_file(tmp_path / "r/hospitals/hospital-4/loop-state.safetensors")["spawned"]
+
+
+@pytest.mark.slow
+def test_annotations_may_name_what_only_a_type_checker_imports(tmp_path):
+    (tmp_path / "own.py").write_text(
+        "def mean(updates: Tensor, faulty: int) -> Tensor:\n    return updates.mean(0)\n\n"
+        "def train(model: Module, round: LocalRound) -> None:\n"
+        "    for each in model.parameters():\n        each.data += 0.01\n"
+    )
+    training = SMALL["training"] | {"loop": "own.py"}
+    write_scenario(tmp_path, training=training, combination={"rules": ["own.py:mean"]})
+    succeed(*RUN, "r", cwd=tmp_path)
+    assert summary(tmp_path / "r")["status"] == "finished"

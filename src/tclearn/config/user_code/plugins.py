@@ -37,6 +37,7 @@ from .permission import code_executed, code_is_allowed, code_read
 from .plugin_imports import NondeterminismError, repeatable_builtins
 from .plugin_refs import PluginReference, is_plugin, parse_reference
 from .plugin_siblings import SiblingImporter, Siblings, seek_siblings
+from .signatures import read_signature
 
 SOURCE_SIZE_MAX: Final = 2**20
 """The largest Python file of a user, in bytes."""
@@ -122,7 +123,7 @@ class Plugin:
         if not callable(self.made):
             self.fail(f"{self.name} is not a function")
         try:
-            return inspect.signature(self.made)
+            return read_signature(self.made)
         except ValueError:
             return inspect.Signature()
 

@@ -7,10 +7,11 @@ those of `NOTES`. The two kinds of property are those of the model checker State
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from inspect import isfunction, signature
+from inspect import isfunction
 from typing import Any, Final, Literal
 
 from tclearn.config.user_code.plugins import STEP_SECONDS_MAX, Plugin
+from tclearn.config.user_code.signatures import read_signature
 
 Kind = Literal["always", "sometimes"]
 Marks = frozenset[str]
@@ -44,7 +45,7 @@ def sometimes[FunctionT](function: FunctionT) -> FunctionT:
 
 def _declare[FunctionT](function: FunctionT, kind: Kind) -> FunctionT:
     plain = getattr(function, "__func__", function)  # inside a staticmethod
-    if not isfunction(plain) or len(signature(plain).parameters) != 1:
+    if not isfunction(plain) or len(read_signature(plain).parameters) != 1:
         raise TypeError(f"@{kind} expects a function of one parameter: self, or hospitals")
     setattr(plain, _KIND, kind)
     return function
@@ -125,7 +126,7 @@ def find_properties(protocol: Plugin) -> OwnProperties:
                 getattr(member, _KIND),
                 name,
                 Plugin(protocol.file, name, member, member.__code__.co_firstlineno),
-                of_each="self" in signature(member).parameters,
+                of_each="self" in read_signature(member).parameters,
             )
             for name, member in members.items()
             if isfunction(member) and hasattr(member, _KIND)

@@ -30,6 +30,7 @@ from tclearn.config.mistakes import Path
 from tclearn.config.names.hints import suggest_known
 from tclearn.config.rng import stream_seed
 from tclearn.config.user_code.plugins import Plugin, PluginError, load_plugin
+from tclearn.config.user_code.signatures import read_signature
 from tclearn.fl.attacks.attack import Attack, CollusionAttack, DataPoisoning, ModelPoisoning
 from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.attacks.public_round import PublicRound
@@ -221,7 +222,7 @@ def _as_attack(plugin: _DataPlugin | _UpdatePlugin | _CollusionPlugin) -> Attack
 def _kind_of(function: Plugin) -> str:
     if function.name in _ATTACKS:
         return function.name
-    first = next(iter(inspect.signature(function.made).parameters), "nothing")
+    first = next(iter(read_signature(function.made).parameters), "nothing")
     if first not in _PARAMETERS:
         wanted = "a first parameter 'features', 'update' or 'own', which says what is attacked,"
         function.refuse(wanted, f"'{first}'")

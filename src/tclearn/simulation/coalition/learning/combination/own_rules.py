@@ -19,6 +19,7 @@ import numpy as np
 import torch
 
 from tclearn.config.user_code.plugins import Plugin, load_plugin
+from tclearn.config.user_code.signatures import read_signature
 from tclearn.crypto.tensors import HEADER_SIZE_MAX, RANK_MAX, TENSORS_MAX
 from tclearn.fl.aggregation.arguments import check_nothing
 from tclearn.fl.aggregation.chain import Rule, RuleInputs
@@ -130,7 +131,7 @@ def _read_signature(function: Plugin) -> inspect.Signature:
     if inspect.isclass(function.made) or not callable(function.made):
         function.fail(f"{function.name} is not a function; {_USAGE}. Keep values in round.state")
     try:
-        return inspect.signature(function.made)
+        return read_signature(function.made)
     except ValueError:  # compiled functions have none
         return inspect.signature(lambda updates, faulty: None)
 
