@@ -71,7 +71,7 @@ def load_task(task: str, seed: int, heart: Path, folder: Path) -> Scenario:
 def score_reference(training_set: Samples, test_set: Samples, score: str) -> float:
     """The score of scikit-learn's model, in percent."""
     model = linear_model.LogisticRegressionCV(
-        Cs=np.logspace(-3, 2, 6), cv=3, scoring="neg_log_loss"
+        alphas=np.logspace(3, -2, 6), cv=3, scoring="neg_log_loss"
     )
     with warnings.catch_warnings(action="ignore"):  # of rare classes, and of future defaults
         model.fit(training_set.features, training_set.labels)

@@ -44,7 +44,7 @@ for seed in range({seeds}):
         weights = torch.stack(trained).mean(0).detach()
     with_shared = [torch.cat([shared, rows]) for rows in shares[:4]]
     for rows in (shared, torch.cat(shares), *shares, *with_shared):
-        LogisticRegressionCV(Cs=4).fit(x[rows], y[rows])
+        LogisticRegressionCV(alphas=4).fit(x[rows], y[rows])
 """
 """Federated averaging in PyTorch, and the 14 baselines in scikit-learn."""
 HASH: Final = """

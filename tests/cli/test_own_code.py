@@ -110,8 +110,7 @@ WRONG_PROTOCOLS = {
                 self.me = me
 
             def step(self, event):
-                while True:
-                    pass
+                while True: pass
         """,
         "mine.py:7: did not finish within 0.2 s of CPU time, at hospital-1, given Begin",
     ),

@@ -27,6 +27,13 @@ from tclearn.consensus.protocols.scp.voting import Tally
 from tclearn.consensus.validity import ValidatingNode
 
 
+def _find_code(module, name):
+    """The code of a function, beside that of its annotations or within its type parameters."""
+    codes = [each for each in module.co_consts if isinstance(each, CodeType)]
+    inner = [each for code in codes for each in code.co_consts if isinstance(each, CodeType)]
+    return next(each for each in (*codes, *inner) if each.co_name == name)
+
+
 @contextmanager
 def edited(function, old, new):
     """Replace some source of a function, for every caller in this process."""
@@ -34,7 +41,7 @@ def edited(function, old, new):
     assert source.count(old) == 1, f"expected {old!r} once in {function.__qualname__}"
     module = compile(textwrap.dedent(source.replace(old, new)), "<mutant>", "exec")
     before = function.__code__
-    (function.__code__,) = (each for each in module.co_consts if isinstance(each, CodeType))
+    function.__code__ = _find_code(module, before.co_name)
     try:
         yield
     finally:

@@ -52,11 +52,11 @@ class Reference:
         if len(classes) == 1:
             risks[:, classes] = 1
             return risks
-        model = linear_model.LogisticRegression(C=0.1)
+        model = linear_model.LogisticRegression(alpha=10)
         if counts.min() >= _FOLDS:
             folds = model_selection.StratifiedKFold(_FOLDS, shuffle=True, random_state=0)
             model = linear_model.LogisticRegressionCV(
-                Cs=np.logspace(-3, 1, 9), cv=folds, scoring="neg_log_loss"
+                alphas=np.logspace(3, -1, 9), cv=folds, scoring="neg_log_loss"
             )
         with warnings.catch_warnings(action="ignore"):  # of future defaults
             risks[:, classes] = model.fit(features, truth).predict_proba(self.features[rows])

@@ -48,7 +48,7 @@ def painted(mask, *colours):
     ("paint", "name"),
     [
         (lambda _, mask: indexed(1 - mask, WHITE, BLACK), "255"),
-        (lambda _, mask: Image.fromarray(255 * mask).quantize(2), "255"),
+        (lambda _, m: indexed(1 - m, WHITE, BLACK) if m.any() else indexed(m, BLACK), "255"),
         (lambda n, m: indexed(m, BLACK, RED) if n % 2 else indexed(1 - m, RED, BLACK), "#800000"),
         (lambda n, mask: indexed(mask, BLACK, WHITE) if n % 2 else 255 * mask, "255"),
         (lambda _, mask: indexed(1 - mask, RED, GREEN, transparent=1), "#800000"),

@@ -135,7 +135,7 @@ class Refuses(nn.Module):
         (dict, "expected a torch.nn.Module, found dict"),
         (nn.ReLU, "has no trainable parameters"),
         (lambda: nn.Linear(4, 3), r"expected output \[2, 2\], found \[2, 3\], for input"),
-        (Refuses, r"mat1 and mat2 shapes .*, for input float32\[2, 4\]"),
+        (Refuses, r"(addmm: )?mat1 and mat2 shapes .*, for input float32\[2, 4\]"),
         (lambda: nn.Linear(4, 2).double(), "expected 'weight' to be float32, found torch.float64"),
         (lambda: 1 / 0, "division by zero, during construction"),
     ],

@@ -25,8 +25,8 @@ def predict_by_reference(table: Table, train: pd.DataFrame) -> Array:
         years, grid = train["time"].to_numpy() / 365, {"alpha": penalties / len(x)}
         search = model_selection.GridSearchCV(linear_model.PoissonRegressor(), grid, cv=folds)
         return np.asarray(search.fit(x, y / years, sample_weight=years).predict(fresh))
-    tuning = {"Cs": 1 / penalties[::-1], "l1_ratios": [0], "cv": folds, "scoring": "neg_log_loss"}
-    model = linear_model.LogisticRegressionCV(**tuning, max_iter=500, use_legacy_attributes=False)
+    tuning = {"alphas": penalties[::-1], "cv": folds, "scoring": "neg_log_loss"}
+    model = linear_model.LogisticRegressionCV(**tuning, max_iter=500)
     return np.asarray(model.fit(x, y).predict_proba(fresh))
 
 
