@@ -90,7 +90,8 @@ def _read_tensors(data: bytes) -> Mapping[str, torch.Tensor]:
         raise
     except UnpicklingError:
         raise WeightsError(
-            "it contains Python objects, which are never loaded; save the state_dict() alone"
+            "it contains Python objects, or has the format of PyTorch before 1.6, which is unsafe "
+            "to load; save the state_dict() alone, with a current PyTorch"
         ) from None
     except Exception as error:  # the three parsers have no common base of errors
         raise_if_out_of_memory(error)

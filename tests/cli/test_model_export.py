@@ -3,6 +3,7 @@
 import io
 import json
 from base64 import b64decode
+from pickle import UnpicklingError
 
 import numpy as np
 import pandas as pd
@@ -116,9 +117,20 @@ RESAVED = {
     "metadata": lambda w: save(w, {"format": "pt"}),
     "renamed": lambda w: save(renamed(w, "hidden", "classifier")),
     "pt": checkpoint,
-    "old pt": lambda w: checkpoint(w, _use_new_zipfile_serialization=False),
     "nested": lambda w: checkpoint({"epoch": 3, "state_dict": renamed(w, "fc1", "fc2")}),
 }
+
+
+def test_a_checkpoint_of_the_old_format_is_traced_only_if_torch_loads_it_safely(place):
+    weights, leaked = load_file(place / "copy.safetensors"), place / "old.pt"
+    leaked.write_bytes(checkpoint(weights, _use_new_zipfile_serialization=False))
+    status, out, err = called("watermark", "trace", leaked, "--run", place / "run", "--json")
+    try:
+        torch.load(leaked, weights_only=True)
+    except UnpicklingError:
+        assert (status, "1.6" in err) == (2, True)
+    else:
+        assert one_object(out)["named"] == ["hospital-2"]
 
 
 @pytest.mark.parametrize("form", [*RESAVED, "onnx"])
