@@ -20,7 +20,7 @@ from tclearn.crypto.encrypted_file import KEY_SIZE, decrypt_file, encrypt_file
 from tclearn.crypto.errors import EncryptedFileError
 
 from ..errors import BlobError, StoreError
-from .durability import open_regular, read_regular, replace_file, without_leftover
+from .durability import is_present, open_regular, read_regular, replace_file, without_leftover
 
 BLOB_SIZE_MAX = 1024 * 1024 * 1024
 """The maximum size of a blob that is read, in bytes: twice the largest model that can be
@@ -92,7 +92,7 @@ class BlobStore:
     def is_missing(self, name: Digest) -> bool:
         """Whether a blob is known to be absent; one in a folder without permission is not."""
         try:
-            return not self.path(name).exists()
+            return not is_present(self.path(name))
         except PermissionError:
             return False
 
@@ -185,7 +185,7 @@ class BlobStore:
                 yield path
 
     def _list_paths(self) -> Iterator[Path]:
-        if os.path.isdir(self._root):  # noqa: PTH112 - `Path.is_dir` raises below a closed folder
+        if self._root.is_dir():
             yield from sorted(path for path in self._root.rglob("*") if not path.is_dir())
 
 

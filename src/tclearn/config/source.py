@@ -13,7 +13,6 @@ from typing import Any, Final, Literal, TypeAlias
 from tclearn.formatting.shell import command_line
 
 from .errors import ScenarioError, sanitise_input
-from .inputs.input_files import exists
 from .library import SCENARIOS, STUDIES, is_shipped
 from .overrides.python_overrides import as_text
 from .parsing.document import Document, read_document
@@ -91,7 +90,7 @@ def _locate(name: str, kind: Kind) -> tuple[Path, str]:
     path, other = Path(name), STUDIES if kind == "scenario" else SCENARIOS
     if is_shipped(name, other) and not path.is_file():
         return other / f"{name}.yaml", f"{name}.yaml"
-    if name and exists(path):
+    if name and path.exists():
         return path, name
     if files := _similar_files(path):
         raise ScenarioError(

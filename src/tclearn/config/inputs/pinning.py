@@ -21,7 +21,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.errors import Error
 
 from ..errors import InputChangedError
-from .input_files import exists, hash_file
+from .input_files import hash_file
 
 
 class InputKey(NamedTuple):
@@ -121,7 +121,7 @@ class Input:
         except Error as error:
             if pinned == _UNREADABLE:
                 return
-            problem = f"is unusable ({error})" if exists(Path(self.key.path)) else _MISSING
+            problem = f"is unusable ({error})" if Path(self.key.path).exists() else _MISSING
         raise self._make_error(problem)
 
     def _hash(self, status: int | None) -> Digest:

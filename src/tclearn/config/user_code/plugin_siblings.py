@@ -14,7 +14,6 @@ from types import ModuleType
 from typing import Any, Final, NamedTuple
 
 from ..errors import ScenarioError
-from ..inputs.input_files import exists
 from .permission import code_read, code_received
 
 SIBLINGS_MAX: Final = 200
@@ -47,7 +46,7 @@ def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, byt
     def look_up(path: str) -> bytes | None:
         sibling = file.parent / path
         # A worker's folder may hold other modules than the client's, or none.
-        if str(file) in code_received() or not exists(sibling):
+        if str(file) in code_received() or not sibling.exists():
             return code_read().get(str(sibling))
         return read(sibling) if holds_file(file.parent, path) else None
 

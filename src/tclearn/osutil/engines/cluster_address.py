@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.inputs.input_files import is_file, read_bytes
+from tclearn.config.inputs.input_files import read_bytes
 
 from .engine import DaskClient, EngineError, Scheduler
 
@@ -24,7 +24,7 @@ def find_address(scheduler: Scheduler) -> str:
             raise EngineError("scheduler: this Client is not connected")
         return str(scheduler.scheduler.address)
     name = str(scheduler)
-    if is_file(Path(name)):
+    if Path(name).is_file():
         return _read_address(Path(name))
     if isinstance(scheduler, str) and ":" in scheduler:
         return scheduler

@@ -8,6 +8,7 @@ from tclearn.formatting.humanize import plural, size
 from tclearn.formatting.parts import Output
 from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit.summary import SUMMARY_FILE as RUN_FILE
+from tclearn.ledger.storage.durability import is_present
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.summary import read_summary
 from tclearn.studies.storage.store import SUMMARY_FILE as STUDY_FILE
@@ -59,11 +60,11 @@ def detect_result_kind(directory: Path) -> str:
     Raises:
         ReportError: The directory is none of these.
     """
-    if (directory / RUN_FILE).is_file():
+    if is_present(directory / RUN_FILE):
         return "run"
-    if (directory / STUDY_FILE).is_file():
+    if is_present(directory / STUDY_FILE):
         return "study"
-    if (directory / THRESHOLD_FILE).is_file():
+    if is_present(directory / THRESHOLD_FILE):
         return "threshold"
     what = f"it has no {RUN_FILE}, {STUDY_FILE} or {THRESHOLD_FILE}"
     what = what if directory.is_dir() else "no directory"
