@@ -15,11 +15,13 @@ import pytest
 
 import tclearn as api
 from tclearn.crypto.digest import digest
+from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.loading.data import cohort_seed, load_timeline
 from tclearn.simulation.coalition.learning.records.salts import sets_digest
 from tclearn.simulation.runs.reading.anchoring import build_anchor
 from tclearn.simulation.runs.reading.history import find_replica
+from tests.support.auditors import denied
 from tests.support.program import one_object, tclearn
 from tests.support.systems import needs_links
 
@@ -99,6 +101,12 @@ def test_with_consent_the_audit_counts_withdrawn_patients(clinic, tmp_path):
     assert "ids of patients" in str(copy)
     private = {name.rpartition("/")[2] for name in files(copy.path) if not PUBLIC.fullmatch(name)}
     assert private == {"records.json"}
+
+
+def test_a_copy_with_consent_leaves_out_no_closed_hospital(clinic, tmp_path):
+    closed = min((clinic / "run/hospitals").iterdir())
+    with denied([closed]), pytest.raises(StoreError):
+        api.share(clinic / "run", tmp_path / "copy", consent=True)
 
 
 def find_features(value):

@@ -51,6 +51,7 @@ def denied(paths):
         patch("os.scandir", guard(os.scandir, opens=True)),
         patch("os.listdir", guard(os.listdir, opens=True)),
         patch("os.stat", guard(os.stat, opens=False)),
+        patch("os.lstat", guard(os.lstat, opens=False)),
     ):
         yield
 

@@ -1,9 +1,11 @@
 """A file that cannot be read counts neither as checked nor as absent."""
 
+import errno
 import json
 import os
 import shutil
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -128,3 +130,19 @@ def test_a_missing_permission_does_not_end_a_recomputation(run, name):
 def test_a_copy_does_not_leave_out_closed_models(run, tmp_path):
     with denied([run / "blobs"]), pytest.raises(StoreError):
         tclearn.share(run, tmp_path / "copy")
+
+
+@needs_links
+def test_a_replica_behind_a_closed_folder_is_not_missing(run, tmp_path):
+    replica, closed = run / "ledger/hospital-1", tmp_path / "closed"
+    closed.mkdir()
+    replica.symlink_to(replica.rename(closed / replica.name))
+    stat = os.stat
+
+    def follow(path, **options):
+        if path == replica or path == str(replica):
+            raise PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path))
+        return stat(path, **options)
+
+    with patch("os.stat", follow), pytest.raises(StoreError):
+        tclearn.audit(run)
