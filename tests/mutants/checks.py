@@ -981,4 +981,10 @@ CHECKS = (
         "tests/ledger/audit/test_witnesses.py::"
         "test_new_signatures_of_its_owner_alone_make_a_log_no_other_continuation",
     ),
+    Check(
+        "ledger/audit/replica:_iter_notes: self._add('L1', violation, None, None, "
+        "self.named(path))",
+        "tests/ledger/audit/test_memory.py::"
+        "test_an_old_checkpoint_that_changes_during_the_audit_is_a_finding",
+    ),
 )
