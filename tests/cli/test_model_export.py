@@ -150,7 +150,7 @@ def test_layers_are_ordered_by_shape_and_then_by_name(names):
 
 
 def test_python_objects_in_a_checkpoint_are_not_loaded():
-    with pytest.raises(WeightsError, match="Python objects, which are never loaded"):
+    with pytest.raises(WeightsError, match="contains Python objects"):
         import_weights(checkpoint(torch.nn.Linear(2, 2)))
 
 
