@@ -112,7 +112,7 @@ def withdrawal_lists(scenario: Scenario) -> dict[str, list[list[str]]]:
     lists: dict[str, list[list[str]]] = {}
     for withdrawal in scenario.withdraw:
         if withdrawal.fraction_ppm is None:
-            ids = {patient for _, patient in listed_ids(withdrawal, scenario.data.patient)}
+            ids = {patient for _, patient in listed_ids(withdrawal, scenario.data.patient_column)}
             lists.setdefault(str(withdrawal.hospital), []).append(sorted(ids))
     return lists
 
@@ -141,13 +141,14 @@ def _find_listed(
     for patient in _list_patients(index, hospital_number if by_site else None):
         similar[without_leading_zeros(patient.id)].append(patient)
     rows, inexact, dropped = [], [], []
-    for place, listed in listed_ids(scenario.withdraw[number], data.patient):
+    for place, listed in listed_ids(scenario.withdraw[number], data.patient_column):
         entry = canonical_id(listed, as_number=not data.behaviour.reads_codes_as_text)
         candidates = similar.get(without_leading_zeros(entry), [])
         if not candidates:
             count = index.patients.max() + 1
-            form = f"one id per line, or a column '{data.patient}'"
-            expected = form if data.patient else f"1 to {count}"
+            expected = "one id per line" if data.patient_pattern else f"1 to {count}"
+            if data.patient_column:
+                expected = f"one id per line, or a column '{data.patient_column}'"
             raise DataMismatchError(
                 path, f"{place} names no patient of the data; expected {expected}"
             )

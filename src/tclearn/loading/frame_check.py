@@ -65,7 +65,7 @@ def _infer(data: DataSection) -> InferredTable | None:
 
 def _remark_on_guesses(data: DataSection, inferred: InferredTable) -> Iterator[str]:
     spec = inferred.spec
-    if spec.patient != data.patient:
+    if spec.patient != data.patient_column:
         yield (
             f"{spec.patient!r} is a feature, but seems to identify patients: give "
             f"patient={spec.patient!r}, so that the rows of each stay in one set"

@@ -31,7 +31,7 @@ def build_table_spec(data: DataSection) -> TableSpec:
         test=data.test,
         public=data.global_rows,
         site=data.site,
-        patient=data.patient,
+        patient=data.patient_column,
         missing=data.missing.values,
         missing_where=data.missing.where,
         drop_rows=data.missing.drop_rows,

@@ -67,7 +67,7 @@ def _problems_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
             )
         elif lists_ids:
             yield (*path, "hospital"), "missing; name the hospital that keeps these ids"
-        if lists_ids and scenario.data.names_outcome and scenario.data.patient is None:
+        if lists_ids and scenario.data.names_outcome and not scenario.data.patient_column:
             yield (*path, "patients"), "ids require their column: name it in data.patient"
         if withdrawal.from_round > scenario.rounds:
             problem = f"at most {scenario.rounds}, found {withdrawal.from_round}"

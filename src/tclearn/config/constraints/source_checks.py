@@ -85,8 +85,8 @@ def _problems_in_images(data: DataSection) -> Iterator[tuple[tuple[str, ...], st
     for site in sorted(data.files.keys() - data.folders):
         yield ("data", "source", site), "expected a folder, as at the other sites"
     for key in table_settings(data):
-        if key == "global":
-            continue  # it may name sites
+        if key in ("global", "patient"):
+            continue  # they may name sites, and a part of a file's name
         yield ("data", key), "applies to a table only; remove it, or list the images in a table"
 
 

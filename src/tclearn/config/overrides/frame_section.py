@@ -9,7 +9,7 @@ from tclearn.formatting.humanize import join_names
 from ..errors import sanitise_input
 from ..names.hints import suggestion
 from ..parsing.document import find
-from ..schema.data_section import DATA_SETS, DataSection, takes_alpha
+from ..schema.data_section import DATA_SETS, EACH_ROW, DataSection, takes_alpha
 
 FILE_KEYS: Final = ("source", "sha256", "signer", "encoding", "sheet", "decimal", "redraw")
 """The keys that only describe the replaced source, so that dropping them loses nothing."""
@@ -43,7 +43,7 @@ def fit_to_frame(
 
     # A rule for a column that the frame lacks would be refused.
     for key in ("site", "patient", "image", "mask", "censoring_time"):
-        if section.get(key) not in columns:
+        if section.get(key) not in columns and (key, section.get(key)) != ("patient", EACH_ROW):
             section.pop(key, None)
     if any(name not in columns for name in section.get("test", ())):
         del section["test"]
@@ -98,6 +98,7 @@ def list_declared(data: DataSection) -> set[str]:
     """The columns whose role or reading a section states, so that their types are not inspected."""
     label = data.label_column
     arrival = None if data.arrivals is None else data.arrivals.column
-    roles = (label, arrival, data.site, data.patient, data.image, data.mask, data.censoring_time)
+    paths = (data.image, data.mask)
+    roles = (label, arrival, data.site, data.patient_column, *paths, data.censoring_time)
     ruled = (name for key, names in data.columns if key != "any_case" for name in names)
     return {*filter(None, roles), *data.targets, *data.test, *data.global_rows, *ruled}

@@ -9,6 +9,7 @@ REMOVABLE: Final = (
     "combination",
     "data.alpha",
     "data.arrivals",
+    "data.patient",
     "ledger.barrier_every",
     "privacy",
     "proof",

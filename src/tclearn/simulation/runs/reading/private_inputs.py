@@ -43,7 +43,7 @@ class PrivateInputs:
         """The secrets of random salts, by hospital."""
         for number in self._lists:
             try:
-                list(listed_ids(scenario.withdraw[number], scenario.data.patient))
+                list(listed_ids(scenario.withdraw[number], scenario.data.patient_column))
             except FlError as error:
                 self.drop_lists(("withdraw", number), str(error))
 
