@@ -23,6 +23,10 @@ _ROWS_MIN: Final[Mapping[object, tuple[int, int]]] = {
 UNWEIGHTED_RULES: Final = ("mean", "geometric-median", "centred-clipping")
 """The built-in rules that do not report the weight of each update."""
 
+PER_WEIGHT_RULES: Final = ("median", "trimmed-mean", "bulyan")
+"""The built-in rules that rank the values of each weight separately. Every update that enters this
+ranking can change the result."""
+
 _IGNORING_FAULTY: Final = frozenset(
     {"mean", "median", "geometric-median", "centred-clipping", "trust-root", "clip", "bucketing"}
 )
@@ -63,6 +67,20 @@ def fit_faulty(rule: object, row_count: int, faulty: int) -> int:
     """The largest f, up to `faulty`, that a rule tolerates among `row_count` rows."""
     while faulty and row_count < count_rows_min(rule, faulty):
         faulty -= 1
+    return faulty
+
+
+def choose_faulty(
+    chain: Sequence[str], update_count: int, faulty_max: int, arguments: Mapping[str, Any]
+) -> int:
+    """The largest f, up to `faulty_max`, that a whole chain tolerates among some updates."""
+    # No rule, not even a custom one, withstands half of the updates.
+    faulty = min(faulty_max, (update_count - 1) // 2)
+    keep = arguments.get("keep")
+    for tolerance in list_tolerances(chain, update_count, faulty, arguments):
+        faulty = min(faulty, tolerance.faulty)
+        if tolerance.rule == "multi-krum" and isinstance(keep, int | float):
+            faulty = int(max(0, min(faulty, tolerance.row_count - keep)))
     return faulty
 
 

@@ -1,6 +1,7 @@
 """Attacks that change only a part of an honest update: one layer, or a few weights.
 
-They defeat rules that judge an update by most of its weights, or by only some layers.
+They defeat rules that judge an update by most of its weights, or by only some layers. Erasing one
+layer also takes a shorter step than erasing all, and still leaves a network without a gradient.
 """
 
 import math
@@ -8,7 +9,7 @@ from dataclasses import dataclass
 
 import torch
 
-from ..models.model import ModelSpec, shapes
+from ..models.model import ModelSpec, shapes, statistics_mask
 from .collusion import AttackerKnowledge
 
 
@@ -44,6 +45,16 @@ def find_typical(scene: AttackerKnowledge) -> torch.Tensor:
     if len(scene.honest) == 0:
         return scene.own.mean(0)
     return scene.honest.median(0).values
+
+
+def erase_weights(scene: AttackerKnowledge) -> torch.Tensor:
+    """The update that sets every weight to zero; a typical one if the model is unknown."""
+    typical = find_typical(scene)
+    landscape = scene.landscape
+    if landscape is None:
+        return typical
+    # Running statistics have a step limit of their own, and matter no more without weights.
+    return torch.where(statistics_mask(landscape.spec), typical, -landscape.base)
 
 
 def replace_part(honest: torch.Tensor, poisoned: torch.Tensor, part: Part) -> torch.Tensor:

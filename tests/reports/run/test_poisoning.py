@@ -12,7 +12,7 @@ CASES = {
     "hospital-2 poisoned round 2; the update was rejected": [
         f"faults=[{POISON}, {{kind: crash, hospital: 4, at: 0 s}}]"
     ],
-    "hospital-2 poisoned round 2; the update was accepted but rolled back": [
+    "hospital-2 poisoned round 2; the update was part of a model that was rolled back": [
         f"faults=[{POISON}]",
         "validation.checks=[]",
         "notices=[{kind: roll-back, hospital: 1, from_round: 4, reason: worse}]",

@@ -22,10 +22,6 @@ SHORT_UNET = (
     "training.epochs=1",
     "data.global_fraction=5 %",
 )
-ERASING = """
-    def poison_update(update, chance, public):
-        return -public.weights
-"""
 FITTING = """
     import torch
 
@@ -103,10 +99,25 @@ def test_only_an_untrained_network_can_still_be_erased_as_the_manual_says(
     tmp_path, leader, is_ruined
 ):
     data = f"data={{source: '{write_digits(tmp_path / 'digits.csv')}', label: target}}"
-    fault = poison(f"hospital: {leader}, attack: '{written(tmp_path, 'erase.py', ERASING)}'")
     with allowed():
-        score = learned("model=mlp", data, fault).on_test.coalition
+        score, custom_score = (
+            learned(
+                "model=mlp", data, poison(f"hospital: {leader}, attack: '{attack}'")
+            ).on_test.coalition
+            for attack in ("erase", (ROOT / "tests/cases/vote/erase.py").as_posix())
+        )
+    assert score == custom_score
     assert score < 110_000 if is_ruined else score > 850_000
+
+
+def test_erasing_one_layer_ruins_a_network_that_is_too_large_to_erase_whole(tmp_path):
+    data = f"data={{source: '{write_digits(tmp_path / 'digits.csv')}', label: target}}"
+    settings = data, "model={kind: mlp, hidden: [16, 256]}", "rounds=4"
+    whole, layer = (
+        learned(*settings, poison(f"hospital: 1, attack: erase{keys}")).on_test.coalition
+        for keys in ("", ", layer: layers.00")
+    )
+    assert layer < 110_000 < 500_000 < whole
 
 
 def test_a_goal_needs_turns():

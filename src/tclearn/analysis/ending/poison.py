@@ -17,8 +17,8 @@ from .tables import PoisonedBlocks, Row, RunTables
 class UpdateFate(StrEnum):
     """What happened to an update. Each value completes the sentence "the update was ..."."""
 
-    ACCEPTED = "accepted"
-    WITHDRAWN = "accepted but rolled back"
+    ACCEPTED = "part of an accepted model"
+    WITHDRAWN = "part of a model that was rolled back"
     REJECTED = "rejected"
     DROPPED = "dropped by the rules"
     LEFT_OUT = "left out"

@@ -1,4 +1,4 @@
-"""Checks the `selection` section, and sets the default that it implies.
+"""Checks the `selection` section.
 
 Selection is loss-based filtering: each round leaves out the updates that harm the shared validation
 set most.
@@ -38,13 +38,3 @@ def problems_in_selection(
         possible = (sample_size - 1) // 2
         remedy = f"set 'selection.leave_out: {possible}'" if possible else "set 'selection: none'"
         yield ("training", "fraction"), f"{what}; draw more, or {remedy}"
-
-
-def with_selection_defaults(tree: object) -> object:
-    """Default `expect.containment` to `any`: `selection` may keep harmless poisoned updates."""
-    if not isinstance(tree, dict) or tree.get("selection") is None:
-        return tree
-    expect = tree.get("expect", {})
-    if not isinstance(expect, dict):
-        return tree
-    return {**tree, "expect": {"containment": "any", **expect}}

@@ -28,6 +28,7 @@ ATTACK_WORDS: Final = {
     "zeros": "updates of zeros",
     "one-layer": "one reversed layer",
     "few-weights": "a few reversed weights",
+    "erase": "erased weights",
     "mimic": "copied updates",
     "stale-model": "a stale model",
     "nan": "NaN in updates",

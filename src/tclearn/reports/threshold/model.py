@@ -24,10 +24,10 @@ _TEST_SETS: Final = {
     "generated": ", each with {patients} newly generated test patients",
 }
 _MECHANISMS: Final[Mapping[MechanismKind, str]] = {
-    "blocked": "training was {partly}blocked, and no poison was accepted",
-    "poisoned": "poison was accepted",
-    "both": "poison was accepted, and training was partly blocked",
-    "neither": "no poison was accepted, and no round was lost",
+    "blocked": "training was {partly}blocked, and no poisoned model was accepted",
+    "poisoned": "poisoned models were accepted",
+    "both": "poisoned models were accepted, and training was partly blocked",
+    "neither": "no poisoned model was accepted, and no round was lost",
 }
 
 

@@ -96,8 +96,8 @@ UPDATES: Final = {
         "share of poisoned updates kept out of the model",
         RATE,
         "higher",
-        detail="A rule keeps an update out by a weight of 0. The median rarely does that. "
-        "An update that was lost or late also counts as kept out.",
+        detail="A rule keeps an update out by a weight of 0. The median and the trimmed mean "
+        "never do. An update that was lost or late also counts as kept out.",
         missing="no update was poisoned",
         needs=(POISON,),
         learning=_compute_detection,
@@ -106,7 +106,7 @@ UPDATES: Final = {
         "share of poisoned updates in the weights of accepted steps",
         RATE,
         "lower",
-        detail="Under the median and the trimmed mean, a weight counts the values that are kept.",
+        detail="Under the median and the trimmed mean, all updates have the same weight.",
         missing="the aggregation of no accepted model reported weights",
         needs=(UPDATE_WEIGHTS,),
         learning=_compute_poisoned_weight,

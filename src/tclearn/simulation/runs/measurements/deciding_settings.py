@@ -4,11 +4,13 @@ Runs print each finding with its figures, except for rejections, which their sum
 Studies store its key with each replication, and print one line for all the cells that it concerns.
 """
 
+from collections import Counter
 from statistics import fmean, harmonic_mean
 from typing import Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.config.user_code.plugin_refs import is_plugin
+from tclearn.fl.aggregation.tolerance import uses_faulty
 from tclearn.fl.data import Cohort
 from tclearn.fl.data.partition import SAMPLES_MIN
 from tclearn.fl.privacy.dp import number_patients
@@ -17,7 +19,7 @@ from tclearn.ledger.format.data_blocks import disclosed_row_count
 
 from ...coalition.learning.training.update_log import UpdateOutcome
 from ...coalition.outcome import Outcome
-from ..stored.deciding import Deciding, count_excess_poisoners
+from ..stored.deciding import Deciding
 from .rejected_rounds import count_candidates, is_voted_down
 
 _EFFECTIVE_SHARE_MIN: Final = 0.5
@@ -47,12 +49,17 @@ def describe_deciding_settings(
 def _describe_poisoners(scenario: Scenario, outcome: Outcome) -> str:
     """Say if a rule got more poisoned updates in one round than it was told to expect."""
     section = scenario.combination
-    combined = (row for row in outcome.updates if row.fate is not UpdateOutcome.LEFT_OUT)
-    count = count_excess_poisoners(scenario, (row.slot for row in combined if row.origin.poisoned))
-    if section is None or not count:
+    if section is None or not any(map(uses_faulty, section.rules)):
         return ""
-    poisoners = plural(count, "hospital")
-    return f"{poisoners} sent poison, but combination.declared_faulty is {section.declared_faulty}"
+    combined = [row for row in outcome.updates if row.fate is not UpdateOutcome.LEFT_OUT]
+    update_counts = Counter(row.slot for row in combined)
+    for slot, count in Counter(row.slot for row in combined if row.origin.poisoned).most_common():
+        # All hospitals count as members, so this is never below the f that the round used.
+        faulty = section.count_faulty(len(scenario.hospitals), update_counts[slot])
+        if count > (faulty := max(faulty, scenario.faulty_min)):
+            poisoners = plural(count, "hospital")
+            return f"{poisoners} sent poison, but combination.declared_faulty allows {faulty}"
+    return ""
 
 
 def describe_equal_weights(scenario: Scenario, cohort: Cohort) -> str:

@@ -42,7 +42,7 @@ def measure_guide(run: StoppedRun) -> GuideResult | None:
 
 
 def guide_rows(result: GuideResult) -> Lines:
-    """Yield the lines on the root set, and on the poison that was averaged."""
+    """Yield the lines on the root set, and on the poison in accepted models."""
     rows = plural(result.root_rows, "public row")
     source = f"{rows}, whose patients have no differential privacy"
     yield "guide", f"the reference update is trained on {source}"

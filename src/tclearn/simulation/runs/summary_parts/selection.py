@@ -51,7 +51,7 @@ def measure_selection(run: StoppedRun) -> SelectionResult | None:
 
 
 def selection_rows(result: SelectionResult) -> Lines:
-    """Yield the lines on the updates that were left out, and on the poison that was averaged."""
+    """Yield the lines on the updates that were left out, and on the poison in accepted models."""
     left_out = [hospital for hospital, count in result.outranked.items() if count]
     left_out.sort(key=lambda hospital: -result.outranked[hospital])
     parts = [
@@ -63,6 +63,7 @@ def selection_rows(result: SelectionResult) -> Lines:
     reason = "their updates scored worst on G, which is not proof of an attack"
     yield "left out", f"{', '.join(parts)}; {reason}" if parts else "nobody"
     if result.poisoned:
-        verb = "was" if result.poisoned_averaged == 1 else "were"
         poisoned = plural(result.poisoned, "poisoned update")
-        yield Detail("poison", f"{result.poisoned_averaged} of {poisoned} {verb} averaged")
+        yield Detail(
+            "poison", f"the accepted models contain {result.poisoned_averaged} of {poisoned}"
+        )
