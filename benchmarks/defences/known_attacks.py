@@ -54,7 +54,7 @@ SCENARIOS: Final = {
     ),
 }
 """The number of attackers, followed by the settings."""
-_BASE: Final = "scenario: known\nseed: 1941\nrounds: 6\n"
+_BASE: Final = "scenario: known\nseed: 1941\nrounds: 5\n"
 
 
 def measure_known(scenario: Scenario, count: int, seed_count: int, engine: Engine) -> str:

@@ -6,11 +6,15 @@ layer also takes a shorter step than erasing all, and still leaves a network wit
 
 import math
 from dataclasses import dataclass
+from typing import Final
 
 import torch
 
-from ..models.model import ModelSpec, shapes, statistics_mask
+from ..models.model import ModelSpec, flatten, shapes, statistics_mask
 from .collusion import AttackerKnowledge
+
+_ERASED_BIAS: Final = -0.1
+"""At exactly zero, the rounding of an update would switch some ReLU units on again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,13 +52,20 @@ def find_typical(scene: AttackerKnowledge) -> torch.Tensor:
 
 
 def erase_weights(scene: AttackerKnowledge) -> torch.Tensor:
-    """The update that sets every weight to zero; a typical one if the model is unknown."""
+    """The update that sets every weight to zero, and every bias just below it.
+
+    If the colluders know only the updates, return a typical one.
+    """
     typical = find_typical(scene)
     landscape = scene.landscape
     if landscape is None:
         return typical
+    wanted = {
+        name: torch.full(shape, _ERASED_BIAS if name.endswith("bias") else 0.0)
+        for name, shape in shapes(landscape.spec).items()
+    }
     # Running statistics have a step limit of their own, and matter no more without weights.
-    return torch.where(statistics_mask(landscape.spec), typical, -landscape.base)
+    return torch.where(statistics_mask(landscape.spec), typical, flatten(wanted) - landscape.base)
 
 
 def replace_part(honest: torch.Tensor, poisoned: torch.Tensor, part: Part) -> torch.Tensor:
