@@ -5,14 +5,13 @@ import pytest
 from tclearn.analysis.history.run_slots import explain_halt, find_last_waits
 from tclearn.analysis.history.trial import record_trial
 from tclearn.loading.scenario import parse
-from tclearn.reports.run.advice import advise
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.timeouts import extend_timeouts
 from tclearn.simulation.consensus_only.minimise import minimise
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
-from tclearn.simulation.runs.measurements.timeout_advice import suggest_timeouts
+from tests.support.advice import read_advice
 from tests.support.unlike_trust import (
     any_of,
     core_with,
@@ -24,7 +23,6 @@ from tests.support.unlike_trust import (
 pytestmark = pytest.mark.slow
 
 DEAD = {"loss": "100 %"}
-TO_SCP = ("protocol.name=scp",)
 
 
 def crash(hospital, **keys):
@@ -33,10 +31,6 @@ def crash(hospital, **keys):
 
 def trial_of(**keys):
     return build_trial(parse(write_scenario(**keys), "a.yaml"))
-
-
-def say(run):
-    return " ".join(f"{advice.why} {advice.options}" for advice in advise(run))
 
 
 def waits_of(run):
@@ -55,23 +49,22 @@ def chain_behind_d(protocol):
         (each_needs_itself, {"kind": "firewall", "senders": [*"abc"], "receivers": "d"}),
     ],
 )
-def test_scp_is_advised_after_an_outage_in_rounds_and_helps(protocol, trust, outage, tmp_path):
+def test_only_scp_catches_up_after_an_outage_in_rounds(protocol, trust, outage, tmp_path):
     keys = {"rounds": 3, "faults": [outage | {"from_round": 2, "until_round": 2}]}
     run = store_run(tmp_path / "lagging", **trust(protocol), **keys)
-    assert [advice.settings for advice in advise(run)[:-1]] == [TO_SCP]
+    assert run.facts.verdicts["termination"].verdict != "held"
     cured = store_run(tmp_path / "cured", **trust("scp"), **keys)
     assert cured.facts.verdicts["termination"].verdict == "held"
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "majority"])
-def test_a_missed_vote_is_foreseen_and_named_and_scp_is_advised(protocol, tmp_path):
+def test_a_missed_vote_is_foreseen_and_named(protocol, tmp_path):
     keys = each_needs_itself(protocol) | {"faults": [crash("d", recover="3 s")]}
     run = store_run(tmp_path, **keys)
     assert any("never catch up" in note for note in run.facts.notes)
     for waits in waits_of(run), record_trial(trial_of(**keys))[0].waits:
         assert {name for name, wait in waits.items() if wait.lacks_late_votes} == {"d"}
     assert "unlike SCP" in explain_halt(run)[0]
-    assert advise(run)[0].settings == TO_SCP
 
 
 def test_a_stranded_hospital_blames_neither_the_protocol_nor_a_lost_quorum(tmp_path):
@@ -79,8 +72,7 @@ def test_a_stranded_hospital_blames_neither_the_protocol_nor_a_lost_quorum(tmp_p
     keys = core_with("pbft", e=any_of(1, "d"), f=any_of(3, "abcd"))
     run = store_run(tmp_path, **keys, faults=[crash("d"), cut])
     assert dict(waits_of(run)["e"].missing).keys() == {"d"}
-    assert "'heal'" in say(run)
-    assert "scp" not in say(run)
+    assert not any(wait.lacks_late_votes for wait in waits_of(run).values())
 
 
 def test_the_leaves_of_a_dead_hub_hear_only_themselves(tmp_path):
@@ -96,7 +88,6 @@ def test_a_dead_link_is_named(tmp_path):
     run = store_run(tmp_path, network={"graph": "path", "links": [["b", "c", DEAD]]})
     missing = waits_of(run)["a"].missing
     assert [name for name, cause in missing if cause.endswith("dead link b - c")] == ["c", "d"]
-    assert "time_limit" not in say(run)
     assert run.facts.outages == ("the link b - c was dead",)
 
 
@@ -133,57 +124,21 @@ def test_the_shortest_trace_of_a_halt_keeps_the_tolerance_of_the_coalition():
     assert len(minimise(trial, Property.TERMINATION).trial.hospitals) == 4
 
 
-def test_a_recovery_after_the_time_limit_names_both_keys(tmp_path):
-    run = store_run(tmp_path, faults=[crash([*"cd"], recover="1 min")], time_limit="2 s")
-    assert "'recover', within time_limit" in say(run)
-
-
 def test_no_longer_timeout_is_advised_behind_a_dead_link(tmp_path):
     run = store_run(tmp_path, network={"graph": "star", "links": [["a", "b", DEAD]]})
-    said = " ".join((*run.facts.warnings, say(run)))
-    assert "dead link a - b" in said
-    assert "timeout" not in said
+    assert run.facts.outages == ("the link a - b was dead",)
+    assert not read_advice(" ".join(run.facts.warnings or ()))
 
 
 def test_a_dead_link_elsewhere_does_not_hide_a_short_timeout(tmp_path):
     network = {"latency": "200 ms", "links": [["c", "d", DEAD]]}
     protocol = {"name": "pbft", "proposal_timeout": "50 ms"}
     run = store_run(tmp_path, network=network, protocol=protocol, time_limit="20 s")
-    assert any("protocol.proposal_timeout=" in advice.options for advice in advise(run))
-
-
-def test_an_outage_that_has_not_begun_does_not_set_the_advised_time_limit(tmp_path):
-    run = store_run(tmp_path, faults=[crash("d", at="50 min", recover="1 h")], time_limit="100 ms")
-    assert advise(run)[0].settings == ("time_limit=1 s",)
+    assert read_advice(" ".join(run.facts.warnings))[0].startswith("protocol.proposal_timeout=")
 
 
 def test_no_longer_timeout_is_advised_for_updates_that_were_lost(tmp_path):
     network = {"loss": "60 %", "retransmit": "never"}
     run = store_run(tmp_path, network=network, training={"scheme": "fedavg", "baselines": "none"})
-    (warning,) = (text for text in run.facts.warnings if "network.retransmit" in text)
-    assert "timeout" not in warning
-
-
-def test_an_advised_timeout_is_a_whole_number_of_seconds(tmp_path):
-    run = store_run(tmp_path, protocol={"proposal_timeout": "1234567 us"})
-    advised = suggest_timeouts("proposal_timeout", run.facts.accounts, ())
-    assert advised == ("protocol.proposal_timeout=13 s",)
-
-
-def test_a_run_that_loses_messages_until_its_time_limit_is_sent_to_retransmission(tmp_path):
-    network = {"loss": "90 %", "retransmit": "never"}
-    run = store_run(tmp_path, network=network, protocol="pbft", time_limit="20 s")
-    assert run.status == "time-limit"
-    assert "network.retransmit" in advise(run)[0].why
-
-
-def test_retransmission_is_not_advised_on_a_network_without_loss(tmp_path):
-    run = store_run(tmp_path, network={"retransmit": "never"}, faults=[crash([*"cd"], at="0 s")])
-    assert "'recover'" in say(run)
-    assert "retransmit" not in say(run)
-
-
-def test_a_halt_behind_a_dead_link_has_a_remedy_for_the_link(tmp_path):
-    run = store_run(tmp_path, network={"graph": "path", "links": [["b", "c", DEAD]]})
-    assert "dead link" in say(run)
-    assert "retransmit" not in say(run)
+    assert any(account.late for account in run.facts.accounts.hospitals.values())
+    assert not read_advice(" ".join(run.facts.warnings))

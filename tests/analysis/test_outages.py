@@ -1,4 +1,4 @@
-"""`compare` counts the absences that stop training, and a run's remedy lets it go on."""
+"""`compare` counts the absences that stop training, and the manual's remedy lets it go on."""
 
 import json
 
@@ -9,7 +9,6 @@ from tclearn.analysis.assessment.run_measurements import measure
 from tclearn.analysis.assessment.security_comparison import compare_with_security
 from tclearn.loading.scenario import parse
 from tclearn.reports.console.compare import describe_failures
-from tclearn.reports.run.advice import advise
 from tclearn.simulation.coalition.accounts import Cause
 from tclearn.simulation.runs.writing.running import run
 from tclearn.studies.execution.replication import full_outcome
@@ -68,15 +67,12 @@ def test_so_many_absences_stop_training_until_the_remedy(settings, absences, rem
     assert (stopped.status, stopped.facts.accepted) == ("finished", 0)
     assert full_outcome(without_last(absences - 1, *settings)).accepted_count == 1
 
-    (advice,) = advise(stopped)
-    assert advice.why.startswith(stopped.facts.accounts.losses[0].cause.words)
     assert full_outcome(without_last(absences, *settings, *remedy)).accepted_count == 1
 
 
 def test_without_a_defence_only_a_halt_stops_training(tmp_path):
     trained = run(without_last(2), tmp_path / "trained")
     assert trained.facts.accepted == 1
-    assert not advise(trained)
     halted = run(without_last(3), tmp_path / "halted")
     facts = read_facts(halted)
     assert (facts["absences to stop training"], facts["models accepted"]) == (3, 0)
@@ -95,15 +91,13 @@ def test_the_holder_of_a_single_key_stops_training_alone(tmp_path):
     facts = read_facts(stopped)
     assert (facts["absences to stop training"], facts["models accepted"]) == (1, 0)
 
-    (advice,) = advise(stopped)
-    assert advice.why.startswith(Cause.UNOPENED_SUM.words)
+    assert stopped.facts.accounts.losses[0].cause is Cause.UNOPENED_SUM
 
 
 def test_rounds_that_draw_absent_hospitals_are_saved_by_drawing_all(tmp_path):
     settings = ["hospitals=7", "rounds=2", "training.fraction=60 %", "admission={}"]
     sampled = run(without_last(2, *settings), tmp_path / "run")
     assert sampled.facts.accepted < 2
-    (advice,) = [each for each in advise(sampled) if Cause.TOO_FEW_FOR_RULE.words in each.why]
-    assert "training.fraction" in advice.why
+    assert Cause.TOO_FEW_FOR_RULE in [loss.cause for loss in sampled.facts.accounts.losses]
     remedy = ["training.fraction=100 %"]
     assert full_outcome(without_last(2, *settings, *remedy)).accepted_count == 2

@@ -1,4 +1,4 @@
-"""A run or an audit that ends badly says why, and the settings that it proposes help."""
+"""A run or an audit that ends badly says why, and the manual's remedies help."""
 
 import pytest
 
@@ -20,55 +20,32 @@ def run(folder, scenario, settings, *words):
 
 
 @pytest.mark.parametrize(
-    ("edits", "words", "by_hand"),
+    ("edits", "remedy"),
     [
-        (["training.scheme=fedavg", "faults.0.from_round=2"], "'selection: {}'", ["selection={}"]),
-        ([CRASHES], "'recover'", ["faults.0.recover=10 s"]),
-        (
-            [f"faults=[{{kind: partition, groups: {SIDES}, heal: never}}]"],
-            "'heal'",
-            ["faults.0.heal=10 s"],
-        ),
-        ([*NO_FAULT, "time_limit=1 s"], "time ran out", []),
-        ([*NO_FAULT, "protocol.proposal_timeout=50 ms", "time_limit=4 s"], "proposal was late", []),
+        (["training.scheme=fedavg", "faults.0.from_round=2"], ["selection={}"]),
+        ([CRASHES], ["faults.0.recover=10 s"]),
+        ([f"faults=[{{kind: partition, groups: {SIDES}, heal: never}}]"], ["faults.0.heal=10 s"]),
+        ([*NO_FAULT, "time_limit=1 s"], ["time_limit=auto"]),
         (
             [
                 *NO_FAULT,
-                "model.hidden=[512]",
-                "network.bandwidth=50 kbit/s",
-                "protocol.proposal_timeout=4 s",
-            ],
-            "proposal was late",
-            [],
-        ),
-        (
-            [
-                *NO_FAULT,
-                "network.loss=40 %",
+                "network={loss: 40 %, tcp: false, retransmit: never}",
                 "training.scheme=fedavg",
                 "selection={}",
-                "network.retransmit=never",
             ],
-            "network.retransmit",
             ["network.retransmit=200 ms"],
         ),
     ],
 )
-def test_the_advice_on_a_recorded_cause_removes_it(tmp_path, edits, words, by_hand):
+def test_the_remedy_in_the_manual_removes_the_cause(tmp_path, edits, remedy):
     failed = run(tmp_path, "quickstart", SMALL + edits, "--json")
     assert failed.returncode in (1, 3)
-    advice = next(each for each in one_object(failed.stdout)["advice"] if words in each["why"])
-    cured = run(tmp_path, "quickstart", SMALL + edits + advice["settings"] + by_hand, "--json")
+    settings = [each for step in one_object(failed.stdout)["advice"] for each in step["settings"]]
+    assert all(setting.startswith("expect.") for setting in settings)
+    assert run(tmp_path, "quickstart", SMALL + edits + settings).returncode == 0
+    cured = run(tmp_path, "quickstart", SMALL + edits + remedy, "--json")
     assert cured.returncode == 0
     assert "advice" not in one_object(cured.stdout)
-
-
-def test_a_split_vote_under_majority_is_sent_to_scp(tmp_path):
-    settings = [*SMALL, "expect.termination=held"]
-    failed = one_object(run(tmp_path, "two-faced-leader", settings, "--json").stdout)
-    (remedy,) = failed["advice"][0]["settings"]
-    cured = one_object(run(tmp_path, "two-faced-leader", [*settings, remedy], "--json").stdout)
-    assert cured["verdicts"]["termination"]["verdict"] == "held"
 
 
 def test_an_audit_states_a_finding_once_that_all_replicas_share(tmp_path):
@@ -77,14 +54,6 @@ def test_an_audit_states_a_finding_once_that_all_replicas_share(tmp_path):
     said = tclearn("audit", "runs/quickstart", "--level", "L4", cwd=tmp_path).stdout
     (line,) = [each for each in said.splitlines() if "VERDICT_DIFFERS" in each]
     assert "in 5 replicas" in line
-
-
-def test_a_veto_is_blamed_on_the_faults_and_not_on_protocol_or_tolerance(tmp_path):
-    veto = ["protocol=majority", "faults=[{kind: bias, hospital: [4, 5], verdict: reject}]"]
-    advice = one_object(run(tmp_path, "quickstart", SMALL + veto, "--json").stdout)["advice"]
-    *causes, _expectation = advice
-    assert causes[0]["why"].startswith("the faults of hospital-4, hospital-5")
-    assert not any(cause["settings"] for cause in causes)
 
 
 def test_an_attack_that_was_edited_away_is_named_with_the_new_expectation(tmp_path):

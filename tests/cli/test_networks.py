@@ -35,7 +35,7 @@ def run(folder, out, **keys):
 def test_a_short_timeout_gets_a_warning_whose_value_helps(tmp_path):
     accepted, warnings = run(tmp_path, "short", **SLOW, **HASTY)
     assert accepted == 0
-    enough = re.search(r"proposal_timeout may be too short .*?; (\d+ s) would", warnings)[1]
+    enough = re.search(r"proposal_timeout=(\d+ s)", warnings)[1]
     assert run(tmp_path, "long", **SLOW, protocol={"proposal_timeout": enough}) == (2, "")
 
 

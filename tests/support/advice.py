@@ -9,12 +9,12 @@ from tclearn.config.notes.choices import list_leaves
 from tclearn.loading.scenario import grammar
 
 _KEY = rf"(?:{'|'.join(grammar()['properties'])})(?:\.[a-z_]+)*"
-_VALUE = r"\{[^{}]*\}|\[[^][]*\]|[\w/.-]*\w(?: (?:%|m?s\b))?"
+_VALUE = r"\{[^{}]*\}|\[[^][]*\]|[\w/.-]*\w(?: (?:%|(?:m?s|min|h)\b))?"
 _FORMS = (
     rf"['`]({_KEY}): ([^'`]+)['`]",
     rf"(?:write|such as|set|try) ({_KEY}): ([{{[].*?[]}}](?=$|, or |; )|{_VALUE})",
     rf"(?:set|or|and) ({_KEY}) to (?!a |one of|hold )({_VALUE})",
-    rf"(?:^|--set )({_KEY})=({_VALUE})",
+    rf"(?:^|--set ['\"]?)({_KEY})=({_VALUE})",
 )
 
 

@@ -22,7 +22,6 @@ from tclearn.config.user_code.permission import code_allowed
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.storage.segments import read_records
 from tclearn.loading.scenario import load
-from tclearn.reports.run.advice import advise
 from tclearn.reports.run.answers import describe_ledger
 from tclearn.simulation.coalition.monitor import vetoes
 from tclearn.simulation.coalition.monitor.run_monitor import RunMonitor
@@ -108,7 +107,7 @@ def load_keys(keys, folder, settings=()):
 
 
 def find_flaws(keys, honest):
-    """Run a scenario, and list what is wrong with its ending, its blame and its advice."""
+    """Run a scenario, and list what is wrong with its ending and its blame."""
     with TemporaryDirectory() as name, code_allowed(True):
         folder = Path(name)
         scenario = load_keys(keys, folder)
@@ -116,7 +115,6 @@ def find_flaws(keys, honest):
         return [
             *_check_ending(result),
             *_check_blame(result, set(honest)),
-            *_check_advice(result, keys, folder),
             *_check_stop(result, scenario),
         ]
 
@@ -160,23 +158,6 @@ def _check_blame(result, honest):
     for blame, names in blamed.items():
         if wronged := honest.intersection(names):
             yield f"{min(wronged)} is honest, but {blame}"
-
-
-def _check_advice(result, keys, folder):
-    advised = dict.fromkeys(advice.settings for advice in advise(result) if advice.settings)
-    for number, settings in enumerate(advised):
-        if settings[0].startswith("expect."):
-            continue  # it is no remedy
-        cured = run(load_keys(keys, folder, settings), folder / f"cured-{number}")
-        named = {setting.partition("=")[0] for setting in settings}
-        advised_again = {
-            setting.partition("=")[0] for step in advise(cured) for setting in step.settings
-        }
-        if (
-            named & advised_again
-            or not result.facts.unexpected.keys() - cured.facts.unexpected.keys()
-        ):
-            yield f"the advice {settings} does not help"
 
 
 def _check_stop(result, scenario):

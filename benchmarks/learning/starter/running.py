@@ -42,8 +42,7 @@ class StarterRun:
 
     def warn_of_pooling(self) -> Iterator[str]:
         """Yield the warning "pooling does better", if `tclearn run` would print it."""
-        accepted_count = self.outcome.accepted_count
-        return warn_of_pooling(self.scenario, self.coalition, self.on_test, accepted_count)
+        return warn_of_pooling(self.scenario, self.coalition, self.on_test)
 
 
 def write_starter(

@@ -457,7 +457,7 @@ class StudyFacts(_StoredRecord):
     """Maps each method that is beaten on the measured patients to one that beats it. A method is
     identified by the id of its worst cell. None if no such comparison was recorded."""
     undecided: list[UndecidedComparison] = []
-    """Up to three rankings or differences that the runs left undecided."""
+    """Empty, except in stored studies that projected their numbers of replications."""
 
     @property
     def questions(self) -> list[QuestionAsked]:

@@ -21,7 +21,6 @@ from tclearn.reports.chain import votes
 from tclearn.reports.chain.picture import draw_chain
 from tclearn.reports.console.run import run_output
 from tclearn.reports.page.parts import collect_diagrams
-from tclearn.reports.run.advice import advise
 from tclearn.reports.run.ending_text import describe_ledger_status
 from tclearn.reports.run.principles import principles
 from tclearn.reports.run.report import run_page
@@ -118,10 +117,9 @@ def test_a_run_audits_itself_only_with_a_byzantine_hospital(get_run, name, is_au
     assert (own_audit.audit_if_needed(run, read_tables(run.path)) is not None) == is_audited
 
 
-def test_the_advice_on_a_halt_counts_the_last_members(get_run):
+def test_a_halt_counts_the_last_members(get_run):
     run = get_run("shrunk")  # the seven founders would survive two silent hospitals
     assert "5 of 6" in read_terminal(run)
-    assert "'tclearn quorums'" in advise(run)[0].why
 
 
 def test_a_halt_after_the_last_round_says_what_is_missing(get_run):
@@ -258,11 +256,6 @@ def test_withdrawn_models_are_counted_and_the_line_returns_to_the_first_score(ge
 def test_a_run_says_that_the_norm_bound_cut_the_poison(get_run):
     assert "clip the poison" in read_terminal(get_run("clipped"))
     assert "clip" not in read_terminal(get_run("weak"))
-
-
-def test_no_wider_tolerance_is_advised_if_only_poison_was_rejected(get_run):
-    advice = advise(get_run("poisoners"))
-    assert not [step for step in advice if "epsilon" in step.options]
 
 
 def test_a_swapped_model_file_is_named_with_a_warning(tmp_path):

@@ -6,9 +6,7 @@ import pytest
 
 import tclearn
 from tclearn.cli.run_progress import showing_run
-from tclearn.reports.run.advice import advise
 from tclearn.reports.run.ending_text import list_attackers
-from tclearn.reports.run.excess import find_excess
 from tclearn.simulation.runs.writing.running import run
 from tclearn.studies.execution.replication import full_outcome
 from tests.support.beyond import DRAWN, FEDAVG, draw_case, find_flaws, load_keys, make_keys
@@ -32,11 +30,6 @@ def attack(tmp_path):
     return run_attack
 
 
-def list_remedies(result):
-    settings = (setting for advice in advise(result) for setting in advice.settings)
-    return {setting for setting in settings if not setting.startswith("expect.")}
-
-
 def count_late(result):
     accounts = result.facts.accounts.hospitals.values()
     return sum(account.late for account in accounts if not account.byzantine)
@@ -44,7 +37,7 @@ def count_late(result):
 
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", draw_seeds(len(DRAWN), len(DRAWN)))
-def test_ending_blame_and_advice_are_true_for_every_kind_of_fault(seed):
+def test_ending_and_blame_are_true_for_every_kind_of_fault(seed):
     assert find_flaws(*draw_case(seed)) == []
 
 
@@ -52,7 +45,6 @@ def test_a_decision_without_a_block_is_named_as_the_reason(attack):
     result = attack("slices", 2, 5)
     assert "cannot be recorded" in result.facts.reason
     assert result.facts.simulated_us < 120_000_000
-    assert find_excess(result).can_halt
 
 
 def test_a_befouled_hospital_with_an_honest_quorum_is_named_as_the_reason(tmp_path):
@@ -79,20 +71,17 @@ def test_a_befouled_hospital_with_an_honest_quorum_is_named_as_the_reason(tmp_pa
         for seed in range(20)
     )
     result = next(result for result in results if "befouled" in (result.facts.reason or ""))
-    (befouled,) = find_excess(result).befouled
     heights = {name: each.height for name, each in result.facts.accounts.hospitals.items()}
+    befouled = result.facts.reason.partition("mislead ")[2][0]
     assert heights[befouled] < max(heights.values())
-    assert f"mislead {befouled} " in result.facts.reason
-    assert "intact" in advise(result)[0].why
 
 
-def test_hospitals_that_halt_pbft_by_false_quorum_sets_are_named(attack):
+def test_false_quorum_sets_halt_pbft(attack):
     cut = {"kind": "partition", "groups": [[1, 3], [2, 4]], "heal": "10 s"}
     faults = [{"kind": "slices", "hospital": [3, 4]}, cut]
     result = attack("slices", 2, 4, protocol="pbft", faults=faults)
     assert result.facts.verdicts["termination"].verdict == "violated"
     assert all(fault.acted for fault in result.facts.accounts.faults)
-    assert "hospital-3, hospital-4 (2 of 4 hospitals) are more" in advise(result)[0].why
 
 
 def test_equivocators_end_scp_within_minutes_for_one_of_two_reasons(attack):
@@ -141,29 +130,6 @@ def test_an_update_that_only_a_twin_lacks_is_not_late(attack):
     assert count_late(attack("twin", 1, 7, faults=faults, rounds=1, **FEDAVG)) == 0
 
 
-@pytest.mark.parametrize(
-    ("kind", "faulty_count", "more"),
-    [
-        ("poison", 2, FEDAVG),
-        ("poison", 2, FEDAVG | {"protocol": {"rule": "majority"}}),
-        ("frame", 3, {"rounds": 5}),
-        ("split", 2, {"protocol": "majority"}),
-        ("split", 3, {"protocol": {"name": "pbft", "rule": "majority"}}),
-        ("equivocate", 4, {"protocol": "pbft", "time_limit": "20 s"}),
-    ],
-)
-def test_too_many_attackers_are_named_first_and_get_no_remedy(attack, kind, faulty_count, more):
-    result = attack(kind, faulty_count, 5, **more)
-    assert f"{faulty_count} of 5 hospitals" in advise(result)[0].why
-    assert list_remedies(result) == set()
-
-
-def test_a_poisoner_that_every_quorum_needs_is_tolerated_and_gets_a_remedy(attack):
-    result = attack("poison", 1, 4, **FEDAVG, protocol={"name": "scp", "quorum": 4})
-    assert find_excess(result) is None
-    assert "'selection: {}'" in advise(result)[0].why
-
-
 @pytest.mark.parametrize("is_lying", [False, True])
 def test_the_owner_of_a_stolen_key_is_an_attacker_only_by_its_own_lies(attack, is_lying):
     faults = [{"kind": "poison", "hospital": 4, "attack": "sign-flip", "stolen_key": True}]
@@ -173,34 +139,13 @@ def test_the_owner_of_a_stolen_key_is_an_attacker_only_by_its_own_lies(attack, i
     assert list_attackers(result) == (["hospital-4"] if is_lying else [])
 
 
-def test_more_time_is_still_advised_if_the_attackers_obstruct_nothing(attack):
-    assert list_remedies(attack("collude", 3, 5, time_limit="1 s")) == {"time_limit=10 s"}
-
-
-def test_no_recovery_is_advised_if_the_silent_ones_block_alone(attack):
-    faults = [{"kind": "silence", "hospital": [4, 5]}, {"kind": "crash", "hospital": 3}]
-    assert list_remedies(attack("silence", 3, 5, faults=faults)) == set()
-
-
-def test_lies_that_have_ended_do_not_hide_a_partition(attack):
-    lies = {"kind": "bias", "verdict": "reject", "hospital": [3, 4], "until_round": 1}
-    partition = {"kind": "partition", "groups": [[1, 2], [3, 4]], "start": "1 s"}
-    result = attack("reject", 2, 4, faults=[lies, partition])
-    assert any("'heal'" in advice.why for advice in advise(result))
-
-
 def test_a_liar_and_a_crash_are_too_many_until_the_crash_ends(attack):
     lies, crash = {"kind": "equivocate", "hospital": 4}, {"kind": "crash", "hospital": 1}
     keys = {"protocol": "pbft", "network": IDEAL}  # whether the lies succeed depends on timing
     result = attack("crash", 2, 4, faults=[lies, crash], **keys)
-    assert "2 of 4 hospitals" in advise(result)[0].why
-    assert any("'recover'" in advice.why for advice in advise(result))
+    assert result.facts.verdicts["termination"].verdict != "held"
     cured = attack("crash", 2, 4, faults=[lies, crash | {"recover": "10 s"}], **keys)
     assert cured.facts.verdicts["termination"].verdict == "held"
-
-
-def test_the_advice_on_crashes_helps_although_majority_votes_only_once():
-    assert find_flaws(*draw_case(1169)) == []
 
 
 @pytest.mark.parametrize(("limit", "status"), [("10 min", "stalled"), ("70 s", "time-limit")])
@@ -208,4 +153,3 @@ def test_an_end_that_waits_for_vetoed_evidence_is_no_progress(limit, status, tmp
     keys, _ = draw_case(2046)  # five of six send two verdicts, and one of them is never excluded
     result = tclearn.run(keys | {"time_limit": limit}, tmp_path / "run")
     assert result.status == status
-    assert not list_remedies(result)

@@ -10,7 +10,6 @@ from tclearn.crypto.homomorphic.negacyclic import reduce
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.aggregation.decryption import SumOpening
 from tclearn.simulation.coalition.aggregation.encrypted import EncryptedAggregation
-from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.costs import PROFILES, load_profile
 from tclearn.simulation.coalition.hospital.open_slot import OpenSlot
 from tclearn.simulation.coalition.learning.combination.sum_sizes import (
@@ -21,12 +20,13 @@ from tclearn.simulation.coalition.wire.joint_key import read_encrypted
 from tclearn.simulation.coalition.wire.messages import UpdateMessage
 from tclearn.simulation.coalition.wire.sum_messages import PartialMessage
 from tclearn.simulation.engine.payload import Post
-from tclearn.simulation.runs.measurements.network_warnings import foresee_short_timeouts
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.runs.summary import RUNNING, Summary
 from tclearn.simulation.runs.summary_parts.cheats import Cheats
+from tclearn.simulation.runs.writing.running import run as store_run
+from tests.support.advice import read_advice
 from tests.support.engine import run
-from tests.support.program import tclearn, unwrapped
+from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
 
@@ -169,21 +169,14 @@ def test_an_unfinished_run_keeps_the_warning_of_earlier_releases():
     assert "not from a member that cheats" in sentence
 
 
-def test_a_short_timeout_is_named_before_the_run_with_a_value_that_suffices(tmp_path):
+def test_a_short_timeout_is_named_with_a_value_that_suffices(tmp_path):
     (tmp_path / "a.yaml").write_text(ONE_ROUND + "network: {bandwidth: 2 Mbit/s}")
 
-    def run_with(timeout):
-        setting = f"protocol.proposal_timeout={timeout}"
-        done = tclearn("run", "a.yaml", "--set", setting, "--out", timeout, cwd=tmp_path)
-        opening = unwrapped(done.stdout).partition("a: 4 hospitals")[0]
-        advice = opening.partition("their proofs; write ")[2]
-        return advice.strip(), load_run(tmp_path / timeout).facts.accepted
-
-    advice, accepted = run_with("5 s")
-    assert not accepted
-    assert run_with(advice) == ("", 1)
-    automatic = load(str(tmp_path / "a.yaml"), [])
-    assert not list(foresee_short_timeouts(automatic, bootstrap(automatic)))
+    short = load(str(tmp_path / "a.yaml"), ["protocol.proposal_timeout=5 s"])
+    facts = store_run(short, tmp_path / "short").facts
+    assert not facts.accepted
+    cured = load(str(tmp_path / "a.yaml"), read_advice(" ".join(facts.warnings)))
+    assert store_run(cured, tmp_path / "cured").facts.accepted == 1
 
 
 def test_a_cost_profile_without_these_proofs_gets_their_default_times(tmp_path):

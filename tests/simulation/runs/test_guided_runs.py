@@ -216,21 +216,12 @@ def test_all_baselines_but_a_lone_hospital_get_the_root_set():
     assert [guided - plain for guided, plain in pairs] == [56, 56, *[0] * 4, *[56] * 4]
 
 
-@pytest.mark.parametrize(
-    ("setting", "warning"),
-    [
-        ("data.root_fraction=2 %", "the root set has 4 rows of the class 'malignant'"),
-        ("training.learning_rate=1.0e-30", "in 2 rounds, training on the root set diverged"),
-        ("proof={guide: none, norm_bound: 30}", "or set proof.guide to root"),
-    ],
-)
-def test_a_run_warns(setting, warning):
-    assert warning in run(setting)
+def test_a_run_warns_of_an_idle_guide():
+    assert "in 2 rounds, training on the root set diverged" in run("training.learning_rate=1.0e-30")
 
 
-def test_whoever_expects_containment_learns_why_it_fails():
+def test_whoever_expects_containment_learns_that_it_fails():
     text = run(f"faults=[{FLIP}]", "expect.containment=held", "rounds=1", status=1)
-    assert "defences only limit its weight" in text
     assert "--set expect.containment=violated" in text
 
 

@@ -74,26 +74,10 @@ def test_a_useful_model_of_a_rare_class_gets_no_warning(file):
     assert warnings_of(file, "data.source=rare.npz", "training.class_weights=balanced") == ""
 
 
-@pytest.mark.parametrize("score", ["accuracy", "class-likelihood"])
-def test_the_warnings_of_a_private_run_advise_only_what_privacy_allows(file, score):
-    settings = ["data.source=rare.npz", "privacy.epsilon=8", f"validation.score={score}"]
-    advised = read_advice(warnings_of(file, *settings))
-    assert advised
-    assert load(file, [*settings, *advised]) != load(file, settings)
-
-
-def test_no_learning_rate_is_advised_against_hospital_level_noise(file):
-    noised = "privacy={level: hospital, epsilon: 1}"
-    warnings = warnings_of(file, "rounds=1", "seed=42", "model=logistic", noised)
-    assert "privacy.clip" in warnings
-    assert "learning_rate" not in warnings
-
-
-def test_a_model_that_predicts_one_class_gets_its_auroc_and_a_remedy(file):
+def test_a_model_that_predicts_one_class_gets_its_auroc(file):
     constant, one_class = warnings_of(file, "data.source=rare.npz").splitlines()
     assert "is 50.0 %, which is no better than a constant prediction (50.0 %)" in constant
     assert re.search(r"'0' for all of T, with an AUROC of [67]\d\.\d %", one_class)
-    assert "use the cut-off" in one_class
 
 
 @pytest.mark.parametrize(
@@ -130,11 +114,15 @@ def test_a_score_that_is_undefined_for_a_constant_does_not_end_the_run(file):
         ["privacy={level: hospital, epsilon: 8, clip: 0.3}"],
     ],
 )
-def test_the_advice_on_a_loose_bound_can_be_followed(file, settings):
+def test_a_loose_bound_is_warned_of(file, settings):
     loose = "rounds=3", "model={kind: logistic}", "proof.norm_bound=100", *settings
-    advice = re.findall(r"(proof\.[a-z_.]+) to ([\d.]+)", warnings_of(file, *loose))
-    assert advice
-    assert "norm bound" not in warnings_of(file, *loose, *map("=".join, advice))
+    assert re.search(r"norm bound (is|starts at) 100,", warnings_of(file, *loose))
+
+
+def test_a_bound_near_the_stated_norm_is_not_loose(file):
+    loose = "rounds=3", "model={kind: logistic}", "proof.norm_bound=100"
+    norm = re.search(r"a norm of ([\d.]+)", warnings_of(file, *loose))[1]
+    assert "norm bound" not in warnings_of(file, *loose, f"proof.norm_bound={norm}")
 
 
 @pytest.mark.parametrize("defence", ["selection={}", "combination={}", "admission={}"])

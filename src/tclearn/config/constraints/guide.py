@@ -1,14 +1,10 @@
-"""The defaults that `proof.guide` implies, and whether a hint may recommend that setting.
+"""The defaults that `proof.guide` implies.
 
 With `proof.guide: root`, a reference update sets the length of each step. It is trained on the root
 set, a small public data set, which the scenario therefore needs.
 """
 
 from typing import Final
-
-from ..schema.fields import Section
-from .feature_checks import explain_unmet, find_features
-from .features import FEATURES
 
 ROOT_FRACTION: Final = "10 %"
 
@@ -31,11 +27,3 @@ def with_guide_defaults(tree: object) -> object:
         if isinstance(section, dict):
             completed[name] = defaults | section
     return completed
-
-
-def may_add_guide(scenario: Section) -> bool:
-    """Whether a scenario has proofs without a guide, and no setting that rules one out."""
-    used = find_features(scenario)
-    if "proof" not in used or "guide" in used:
-        return False
-    return not any(explain_unmet(need, used, advice="") for need in FEATURES["guide"].needs)

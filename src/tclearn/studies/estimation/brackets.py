@@ -21,7 +21,6 @@ from ..measures import IDLE, SAFETY, is_failure
 from ..results_schema import AttackCounts, ProbeResult, ThresholdResult
 from ..statistics import Decision, Interval, ThresholdBracket, bracket_threshold, runs_to_show
 from .estimates import Rows, bound_failures, bound_rate, distinct_runs, stops_early
-from .projection import can_project, name_replications, suggest_replications
 from .stopping import count_successes, decision
 
 TERMINATION_RATE: Final = 0.99
@@ -106,18 +105,6 @@ def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     )
 
 
-def _advise_replications(family: Family, probes: Sequence[ProbeCounts]) -> str:
-    """Say how many replications would decide all these probes, if their rates stay as measured."""
-    if not all(can_project(probe.count) for probe in probes):
-        return "try more replications"
-    rates = [probe.successes / probe.count for probe in probes]
-    needed = suggest_replications(
-        max(probe.count for probe in probes),
-        lambda total: all(decision(family, round(rate * total), total) for rate in rates),
-    )
-    return f"at the measured rate, that takes {name_replications(needed)}"
-
-
 def threshold_result(
     family: Family, probes: Mapping[int, ProbeCounts], *, tentative: bool = False
 ) -> ThresholdResult:
@@ -138,8 +125,7 @@ def threshold_result(
     bounds, note = _find_bracket(decisions, counts)
     undecided = [number for number in undecided if _matters(number, bounds)]
     if undecided:
-        advice = _advise_replications(family, [probes[number] for number in undecided])
-        note = f"not decided with {_join_numbers(undecided)} faulty; {advice}"
+        note = f"not decided with {_join_numbers(undecided)} faulty; try more replications"
     if family.question.breaks_once:
         note = _describe_failures(family, probes, bounds)
     if untested := [number for number in undecided if probes[number].idle]:

@@ -6,7 +6,6 @@ Replication i has the same seed in every cell, so a difference by seed cancels t
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import cache
 from math import inf
 from statistics import fmean
 
@@ -16,7 +15,6 @@ from ..results_schema import CellEstimate, WorstCell
 from ..statistics import Interval
 from .estimates import Rows, difference, summarise_mean
 from .means import Mean, estimate_mean
-from .projection import repeat_rows
 from .sides import IDENTICAL_SEEDS_MIN
 from .unlike_scores import find_metric
 
@@ -31,11 +29,6 @@ class Comparisons:
     def read(self, cell_id: str) -> Rows:
         """Return the replications of a cell."""
         return self._rows_of(self._cells[cell_id])
-
-    def repeat(self, count: int, total: int) -> "Comparisons":
-        """Return the comparisons of `total` runs per cell, which repeat its first `count`."""
-        read = cache(lambda cell_id: repeat_rows(self.read(cell_id), count, total))
-        return Comparisons(list(self._cells.values()), lambda cell: read(cell.id))
 
     def read_reference(self, cell: Cell, rows: Rows, reference_id: str | None) -> Rows:
         """Return the replications to subtract from a cell's; none if they have another metric."""

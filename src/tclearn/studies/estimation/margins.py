@@ -21,7 +21,6 @@ from ..results_schema import ProbeResult, ThresholdResult
 from ..statistics import Decision, ThresholdBracket
 from .estimates import Rows, estimate_rate_interval, summarise_difference
 from .means import estimate_difference
-from .projection import can_project, name_replications, project_replications, repeat_rows
 from .sides import Side
 
 COLLAPSE: Final = 0.3
@@ -72,20 +71,6 @@ def _judge_probe(question: Question, rows: Rows, control: Rows) -> Side | None:
     return compare_drop(question.of, control, rows, margin_fraction, question.confidence)
 
 
-def _advise_replications(question: Question, rows: Rows, control: Rows) -> str:
-    """Say how many replications would put an undecided drop on one side of the margin."""
-    count = min(len(rows), len(control))
-    if not can_project(count):
-        return "try more replications"
-
-    def decides(total: int) -> bool:
-        repeated = repeat_rows(rows, count, total), repeat_rows(control, count, total)
-        return _judge_probe(question, *repeated) != "undecided"
-
-    needed = project_replications(count, decides)
-    return f"at the measured drop, that takes {name_replications(needed)}"
-
-
 def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> ThresholdResult:
     """Return where a score breaks its margin, from rows by number of faulty hospitals."""
     question = family.question
@@ -105,8 +90,7 @@ def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> 
         note = f"no run has a value of {question.of}"
     elif undecided:
         runs = plural(len(probes[undecided[0]]), "paired run")
-        advice = _advise_replications(question, probes[undecided[0]], control)
-        note = f"not decided with {undecided[0]} faulty in {runs}; {advice}"
+        note = f"not decided with {undecided[0]} faulty in {runs}; try more replications"
     elif broken is not None:
         note = f"by {plural(len(probes[broken]), 'paired run')}"
     elif held == max(family.counts or ()):

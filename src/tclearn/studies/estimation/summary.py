@@ -39,7 +39,6 @@ from .lower_halts import add_lower_halts
 from .margins import margin_result
 from .own_properties import PropertyTallies
 from .ranking import find_condition_axes
-from .undecided import add_undecided
 from .unlike_scores import CellMetrics
 
 
@@ -145,6 +144,7 @@ def summarise_rows(
         cells=cells,
         thresholds=thresholds,
         fault_axes=[axis.name for axis in plan.file.axes if axis.sets_only_faults],
+        undecided=[],
     )
     if plan.kind == "mean":
         facts = facts.model_copy(
@@ -153,8 +153,6 @@ def summarise_rows(
     facts = add_defeats(facts, comparisons)
     if same_as:
         facts = facts.model_copy(update={"same_as": same_as})
-    if not plan.searches:
-        facts = add_undecided(facts, comparisons, plan.references)
     if plan.left_out:
         facts = facts.model_copy(update={"left_out": list(plan.left_out)})
     notes = [*plan.notes, *note_unchanging_axes(facts)]

@@ -4,11 +4,9 @@ This happens if their route has a *dead* link, which loses every message, or dep
 hospital to relay messages. Runs use it to explain lost rounds.
 """
 
-from collections.abc import Iterable, Sequence
-from itertools import product
+from collections.abc import Sequence
 
 from tclearn.config.faults import Partition
-from tclearn.config.schema.units import PPM
 
 from . import Links
 from .relays import Detours
@@ -23,13 +21,8 @@ class BrokenRoutes:
         edges = {} if graph is None else graph.edges
         self.dead_links: list[Link] = [link for link, edge in edges.items() if is_dead(edge)]
         """The links that lose every message, each in one direction."""
-        section = links.section
-        losses_ppm = {edge["loss_ppm"] for edge in edges.values()} or {section.loss_ppm}
-        is_lossy = losses_ppm - {0, PPM} or (section.before_gst and section.before_gst.loss_ppm)
-        self.needs_retransmission = section.retransmit_us is None and bool(is_lossy)
-        """Whether `network.retransmit` would save lost messages; on a dead link it saves none."""
         self._dead = {frozenset(link): link for link in self.dead_links}
-        crashes = () if section.relays_when_crashed else links.disturbances.crashes
+        crashes = () if links.section.relays_when_crashed else links.disturbances.crashes
         self._detours = None
         """Finds detours for broken routes; None if no route can break."""
         if graph is not None and (crashes or self.dead_links):
@@ -46,14 +39,3 @@ class BrokenRoutes:
         routes = self._detours.routes_during(sender, receiver, time_us, time_us + 1)
         crossed = (frozenset(link) for route in routes for link in route)
         return next((self._dead[ends] for ends in crossed if ends in self._dead), None)
-
-    def cuts_all(self, senders: Iterable[str], receivers: Sequence[str], time_us: int) -> bool:
-        """Whether each of the senders has a dead link on its route to some receiver."""
-        return all(self.find_any_dead_link([sender], receivers, time_us) for sender in senders)
-
-    def find_any_dead_link(
-        self, senders: Iterable[str], receivers: Iterable[str], time_us: int
-    ) -> Link | None:
-        """A dead link on any route from some hospitals to others, if there is one."""
-        pairs = product(senders, receivers) if self._dead else ()
-        return next(filter(None, (self.find_dead_link(*pair, time_us) for pair in pairs)), None)

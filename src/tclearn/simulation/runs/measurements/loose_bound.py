@@ -5,13 +5,10 @@ Under a plain or masked mean, nothing else limits the weight of one hospital.
 
 import math
 from collections.abc import Iterator, Sequence
-from decimal import ROUND_CEILING, Context
 from statistics import median
 from typing import Final
 
-from tclearn.config.constraints.guide import may_add_guide
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.sections import ProofSection
 from tclearn.fl.models.model import parameter_count
 
 from ...coalition.learning.plan import TrainingPlan
@@ -24,7 +21,7 @@ LOOSE_FACTOR: Final = 4
 def warn_of_loose_bound(
     scenario: Scenario, plan: TrainingPlan, updates: Sequence[UpdateRow]
 ) -> Iterator[str]:
-    """Yield a warning with the typical honest norm and a better setting, if the bound is loose."""
+    """Yield a warning with the typical honest norm, if the bound is loose."""
     proof = scenario.proof
     is_filtered = scenario.selection is not None or scenario.admission is not None
     is_plain_mean = scenario.training.scheme == "fedavg" and plan.takes_mean and not is_filtered
@@ -39,25 +36,8 @@ def warn_of_loose_bound(
     bound = math.hypot(*(layer.norm_bound for layer in proof.layers)) or proof.norm_bound
     if bound > LOOSE_FACTOR * needed:
         verb = "is" if proof.adaptive is None else "starts at"
-        guide = ", or set proof.guide to root" if may_add_guide(scenario) else ""
         yield (
             f"the norm bound {verb} {bound:g}, but the median honest update has a norm of "
             f"{typical:.2g}, so one attacker can weigh as much as {bound / typical:,.0f} "
-            f"hospitals: {_advise(proof, _round_up(needed))}{guide}"
+            "hospitals"
         )
-
-
-def _advise(proof: ProofSection, bound: float) -> str:
-    """The settings that lower the bound, with those that must follow it."""
-    advice = f"set proof.norm_bound to {bound:g}"
-    adaptive = proof.adaptive
-    if adaptive is not None and adaptive.floor > bound / adaptive.factor:
-        advice += f" and proof.adaptive.floor to {bound / adaptive.factor / 2:.1g}"
-    if proof.layers:
-        advice += ", and lower the bounds in proof.layers to fit"
-    return advice
-
-
-def _round_up(number: float) -> float:
-    """Round up to two significant digits."""
-    return float(Context(prec=2, rounding=ROUND_CEILING).create_decimal(number))

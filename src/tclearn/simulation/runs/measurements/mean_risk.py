@@ -6,7 +6,6 @@ from typing import Final
 import numpy as np
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.models import LogisticModel
 from tclearn.fl.evaluation.performance import Evaluation
 from tclearn.fl.tasks import CLASSIFICATION
 
@@ -39,33 +38,9 @@ def warn_of_mean_risk(
         return
 
     rarest = int(wrong[rates[wrong].argmin()])
-    cause = _guess_cause(scenario, understates_rare_class=risks[rarest] < rates[rarest])
     label = 1 if is_binary else rarest
     direction = "high" if risks[label] > rates[label] else "low"
     finding = f"the predicted risks are too {direction} on average"
     if not is_binary:  # only two classes have the line `mean risk`
         finding += f": {compare_risk(class_names[label], risks[label], rates[label])}"
-    yield f"{finding}; {cause}"
-
-
-def _guess_cause(scenario: Scenario, *, understates_rare_class: bool) -> str:
-    """Name the likeliest cause among those that shift the risks in this direction."""
-    privacy = scenario.privacy
-    if understates_rare_class and privacy is not None and privacy.level != "hospital":
-        return (
-            "the clipping of DP-SGD weakens a rare class most; a higher privacy.clip lessens that, "
-            "but adds noise, which can cost AUROC and shift the risks too"
-        )
-    if scenario.training.class_weights is not None:
-        return "training.class_weights shifts them, so remove it if you need true risks"
-    if privacy is not None:
-        return "the differential privacy noise may be the cause"
-    if scenario.faults:
-        return "the faults may be the cause"
-    if not understates_rare_class:
-        # A model may start at even odds, and a decay of its intercept pulls it back there.
-        if isinstance(scenario.model, LogisticModel) and scenario.model.from_zero is True:
-            return "set model.from_zero to weights, so that they start at the class frequencies"
-        lower_decay = " or a lower training.weight_decay" if scenario.training.decay_biases else ""
-        return f"try more rounds{lower_decay}, unless the sites' rates differ"
-    return "hospitals with hardly any patients of the rarer class may be the cause"
+    yield finding

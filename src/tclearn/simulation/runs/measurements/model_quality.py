@@ -59,7 +59,7 @@ class Comparison:
 
 
 def warn_of_bad_model(coalition: Coalition, on_test: HeldOutScores) -> Iterator[str]:
-    """Yield a warning if the final model loses on T to a simple alternative, and any remedy."""
+    """Yield a warning if the final model loses on T to a simple alternative."""
     plan = coalition.plan
     task = plan.model.task
     test_set = coalition.cohort.test_set
@@ -108,15 +108,5 @@ def _warn_of_one_class(coalition: Coalition, rows: Evaluation) -> Iterator[str]:
         return
     name = coalition.cohort.class_names[label]
     auroc = percent(rows.score_all(Metric("auroc", "auroc")))
-    plan = coalition.plan
-    uses_dp_sgd = plan.privacy is not None and plan.privacy.level != "hospital"
-    has_cut_off = len(coalition.cohort.class_names) == 2
-    remedy = "check training.class_weights"
-    if uses_dp_sgd:
-        remedy = "if another class is rare, set validation.report to auroc"
-    elif plan.training.class_weights is None and has_cut_off:
-        remedy = "if the other class is rare, use the cut-off, and set validation.report to auroc"
-    elif plan.training.class_weights is None:
-        remedy = "if another class is rare, set training.class_weights to balanced"
     finding = f"the final model predicts the class {quote_cell(name)} for all of T"
-    yield f"{finding}, with an AUROC of {auroc}: {remedy}"
+    yield f"{finding}, with an AUROC of {auroc}"

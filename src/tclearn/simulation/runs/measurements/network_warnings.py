@@ -1,51 +1,15 @@
-"""Warnings on timeouts that are too short, and on networks that differ from what they suggest."""
+"""Warnings on networks that differ from what they suggest."""
 
 from collections.abc import Iterator
 
 from tclearn.config.faults import Firewall, Partition
 from tclearn.config.networks.file_notes import note_network_files
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.units import format_duration
 from tclearn.formatting.humanize import join_names
 
-from ...coalition.bootstrap import Coalition
-from ...coalition.outcome import Outcome, RoundRow
-from ...coalition.timeouts import find_short_timeouts
 from ...engine.network import Links, resolve_links
 from ...engine.network.crossings import find_crossings
 from ...engine.network.relays import find_relays
-
-
-def warn_of_short_timeouts(
-    scenario: Scenario, coalition: Coalition, outcome: Outcome
-) -> Iterator[str]:
-    """Yield a warning for each timeout that an honest round may exceed."""
-    # The estimate is cautious, so it is worth a warning only if something was indeed late.
-    if not any(map(_shows_lateness, outcome.rounds)):
-        return
-    for key, needed_us in find_short_timeouts(scenario, coalition).items():
-        yield (
-            f"{key} may be too short for the largest hospital and the slowest route; "
-            f"{format_duration(needed_us)} would leave them enough time"
-        )
-
-
-def foresee_short_timeouts(scenario: Scenario, coalition: Coalition) -> Iterator[str]:
-    """Yield a warning for each timeout that encrypted updates may exceed, before the run.
-
-    They are far larger than the model, so a user cannot guess how long a round takes.
-    """
-    if not scenario.encrypts_updates:
-        return
-    for key, needed_us in find_short_timeouts(scenario, coalition).items():
-        yield (
-            f"{key} may be too short for encrypted updates and their proofs; "
-            f"write {format_duration(needed_us)}"
-        )
-
-
-def _shows_lateness(row: RoundRow) -> bool:
-    return bool(row.late) or (row.loss is not None and row.loss.cause.may_be_timeout)
 
 
 def warn_of_network(scenario: Scenario, end_us: int, slot_count: int) -> Iterator[str]:

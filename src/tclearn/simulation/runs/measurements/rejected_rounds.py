@@ -6,8 +6,6 @@ G is the shared validation set.
 from collections import Counter
 from collections.abc import Iterator
 
-from tclearn.config.constraints.feature_checks import list_conflicting
-from tclearn.config.constraints.features import FEATURES
 from tclearn.config.scenario import Scenario
 from tclearn.fl.validation.validate import Reason
 from tclearn.formatting.humanize import plural
@@ -50,7 +48,7 @@ def rejects_most_rounds(outcome: Outcome) -> bool:
 
 
 def warn_of_rejected_rounds(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
-    """Yield a warning with the commonest reason and its remedy, if most rounds were rejected."""
+    """Yield a warning with the commonest reason, if most rounds were rejected."""
     if any(fault.byzantine for fault in scenario.faults):
         return  # the reasons may be lies
     if not rejects_most_rounds(outcome):
@@ -61,49 +59,16 @@ def warn_of_rejected_rounds(scenario: Scenario, outcome: Outcome) -> Iterator[st
         reasons.update(row.reject_reasons)
     reason, _ = reasons.most_common(1)[0]
     rounds = plural(len(list_honest_rounds(outcome)), "honest round")
-    yield f"the hospitals rejected {len(rejected)} of {rounds}, mostly {_explain(scenario, reason)}"
-
-
-def advise_on_noise(scenario: Scenario) -> str | None:
-    """The remedy for hospital-level noise, if there is any: no learning rate changes its size."""
-    if scenario.privacy is None or scenario.privacy.level != "hospital":
-        return None
-    return "reduce the noise with a lower privacy.clip or a higher privacy.epsilon"
+    score = scenario.validation.score
+    words: dict[str, str] = {
+        Reason.GLOBAL_SCORE: f"because the {score} on G fell too far",
+        Reason.LOCAL_SCORE: f"because the {score} on their own patients (L) fell too far",
+        Reason.TOO_FAR: "because the step's norm was too large",
+    }
+    why = words.get(reason, f"with the reason '{reason}'")
+    yield f"the hospitals rejected {len(rejected)} of {rounds}, mostly {why}"
 
 
 def _list_rejected(outcome: Outcome) -> list[RoundRow]:
     """The honest rounds that were lost to verdicts."""
     return list(filter(is_voted_down, list_honest_rounds(outcome)))
-
-
-def _explain(scenario: Scenario, reason: str) -> str:
-    """Put the reason of a verdict into words, with what to try against it."""
-    score = scenario.validation.score
-    if reason == Reason.GLOBAL_SCORE:
-        return f"because the {score} on G fell too far; {_advise_on_training(scenario)}"
-    if reason == Reason.LOCAL_SCORE:
-        return (
-            f"because the {score} on their own patients (L) fell too far; if the sites are small "
-            "or non-IID, raise validation.epsilon_local"
-        )
-    if reason == Reason.TOO_FAR:
-        remedy = advise_on_noise(scenario) or "try a lower training.learning_rate"
-        return f"because the step's norm was too large; {remedy}"
-    return f"with the reason '{reason}'"
-
-
-def _advise_on_training(scenario: Scenario) -> str:
-    """Name the likeliest setting by which honest training lowers the score on G."""
-    score = scenario.validation.score
-    is_weighted = scenario.training.class_weights is not None
-    if score in ("balanced-accuracy", "class-likelihood") and not is_weighted:
-        remedy = "set validation.score to likelihood"
-        if FEATURES["class weights"] not in list_conflicting(scenario):
-            remedy += ", or training.class_weights to balanced"
-        return f"training weighs patients alike, but this score weighs classes alike: {remedy}"
-    if score in ("accuracy", "likelihood") and is_weighted:
-        return "training.class_weights works against this score: set validation.score to auroc"
-    if scenario.privacy is not None:
-        remedy = advise_on_noise(scenario) or "try a lower privacy.clip or learning rate"
-        return f"the differential privacy noise may be the cause: {remedy}"
-    return "try a lower training.learning_rate, or fewer rounds if the model overfits"
