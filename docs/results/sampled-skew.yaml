@@ -10,7 +10,7 @@ scenario:
   hospitals: 10
   data: {source: digits.npz, partition: dirichlet, alpha: 0.1, prepare: {scale: false}}
   model: {kind: module, file: small_resnet.py}
-  training: {scheme: fedavg, fraction: 20 %, epochs: 2, learning_rate: 0.1, baselines: none}
+  training: {scheme: fedavg, fraction: 20 %, epochs: 1, learning_rate: 0.05, baselines: none}
   signature: Ed25519
 
 sweep:
