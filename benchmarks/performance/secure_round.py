@@ -47,7 +47,6 @@ from tclearn.fl.data.zkfl_pq import zkfl_pq
 from tclearn.fl.models.model import (
     ModelSpec,
     Weights,
-    flatten,
     initial_weights,
     logits,
     parameter_count,
@@ -56,7 +55,7 @@ from tclearn.fl.quantize import Quantizer, Rounding, quantize
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.update import Update, apply, difference
+from tclearn.fl.update import Delta, Update, apply, difference
 
 MODEL: Final = ModelSpec("mlp", 784, 4, (128, 64), "he")
 SIZES: Final = (264, 202, 144, 117, 73)
@@ -190,7 +189,7 @@ class Lab:
                 loss.backward()  # type: ignore[no-untyped-call]  # torch
                 optimiser.step()
         trained: Weights = {name: value.detach() for name, value in values.items()}
-        return Update(MEMBERS[client], flatten(trained) - flatten(self.start), len(own))
+        return Update(MEMBERS[client], Delta(difference(trained, self.start)), len(own))
 
     def plain(self, here: Round) -> None:
         """Train, average, apply."""
@@ -208,7 +207,7 @@ class Lab:
             with here.stage("train"):
                 own = self.shares[client]
                 trained = train(MODEL, self.start, own, TrainingSpec(EPOCHS, BATCH, RATE), client)
-                updates.append(Update(name, difference(trained, self.start), len(own)))
+                updates.append(Update(name, Delta(difference(trained, self.start)), len(own)))
         with here.stage("mean"):
             apply(MODEL, self.start, fedavg(updates))
 
@@ -219,7 +218,7 @@ class Lab:
             with here.stage("train"):
                 update = self.train(client)
             with here.stage("quantise, commit"):
-                values = quantize(self.quantizer, update.delta, here.rng).values
+                values = quantize(self.quantizer, update.delta.to_tensor(), here.rng).values
                 opening = commit(self.params, values, here.seed("commit", name))
             with here.stage("hide"):
                 protected, payload, encrypt_mask = hide(here, name, opening)

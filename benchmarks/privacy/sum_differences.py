@@ -58,7 +58,7 @@ def main() -> None:
         return {
             each: batch.begin(each, slot, base, FIRST_THRESHOLD, on_random_half=drawn)
             .result()
-            .delta
+            .delta.to_tensor()
             for each in scenario.instances
         }
 

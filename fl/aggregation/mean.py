@@ -8,10 +8,11 @@ attack: one update moves it anywhere.
 import itertools
 from collections.abc import Iterable
 
+import numpy as np
 import torch
 
 from ..errors import UpdateError
-from ..update import Update
+from ..update import BLOCK_SIZE, Update
 
 
 def fedavg(updates: Iterable[Update]) -> torch.Tensor:
@@ -30,11 +31,21 @@ def fedavg(updates: Iterable[Update]) -> torch.Tensor:
         if before.author == after.author:
             raise UpdateError(f"{after.author} appears twice among the updates")
     length = len(ordered[0].delta)
-    total = torch.zeros(length, dtype=torch.float64)
     for update in ordered:
         if len(update.delta) != length:
             raise UpdateError(
                 f"{ordered[0].author} sent {length} parameters, {update.author} {len(update.delta)}"
             )
-        total += update.delta.double() * update.sample_count
-    return (total / sum(update.sample_count for update in ordered)).float()
+
+    sample_count = sum(update.sample_count for update in ordered)
+    mean = torch.empty(length, dtype=torch.float32)
+    with np.errstate(all="ignore"):  # updates may be non-finite
+        for start in range(0, length, BLOCK_SIZE):
+            block = slice(start, start + BLOCK_SIZE)
+            total = np.zeros(min(BLOCK_SIZE, length - start))
+            for update in ordered:
+                weighted = update.delta.values[block].astype(np.float64)
+                weighted *= update.sample_count
+                total += weighted
+            mean.numpy()[block] = total / sample_count
+    return mean

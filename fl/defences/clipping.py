@@ -7,10 +7,11 @@ Source: docs/spec/selection.md.
 
 from collections.abc import Sequence
 
+import numpy as np
 import torch
 
-from ..models.model import ModelSpec, statistics_mask
-from ..update import l2_norms
+from ..models.model import ModelSpec, statistics_positions
+from ..update import l2_norm, l2_norms
 
 
 def find_radius(norms: Sequence[float], faulty_count: int) -> float:
@@ -29,24 +30,25 @@ def find_factors(norms: Sequence[float], faulty_count: int) -> list[float]:
     return [radius / norm if norm > radius else 1.0 for norm in norms]
 
 
-def clip_updates(spec: ModelSpec, updates: torch.Tensor, faulty_count: int) -> torch.Tensor:
-    """Shorten finite updates float32[m, n_params] to the radius of their norms.
+def clip_updates(spec: ModelSpec, updates: torch.Tensor, faulty_count: int) -> None:
+    """Shorten finite updates float32[m, n_params] in place, to the radius of their norms.
 
     Running statistics have a radius of their own. They can change ten times as much as the weights,
     and an attacker could otherwise spend that length on the weights.
     """
     if not spec.has_statistics:
-        return _clip_part(updates, faulty_count)
-    statistics = statistics_mask(spec)
-    clipped = torch.empty_like(updates)
-    for part in (statistics, ~statistics):
-        clipped[:, part] = _clip_part(updates[:, part], faulty_count)
-    return clipped
+        _shorten(updates, l2_norms(updates), faulty_count)
+        return
+    positions = statistics_positions(spec)
+    statistics = updates[:, positions]
+    _shorten(statistics, l2_norms(statistics), faulty_count)
+    weights = (torch.from_numpy(np.delete(row, positions.numpy())) for row in updates.numpy())
+    _shorten(updates, [*map(l2_norm, weights)], faulty_count)
+    updates[:, positions] = statistics
 
 
-def _clip_part(updates: torch.Tensor, faulty_count: int) -> torch.Tensor:
+def _shorten(updates: torch.Tensor, norms: Sequence[float], faulty_count: int) -> None:
     # In float64, no finite update has an infinite norm or a factor that underflows.
-    precise = updates.to(torch.float64, copy=True)
-    factors = find_factors(l2_norms(precise), faulty_count)
-    precise *= torch.tensor(factors, dtype=torch.float64)[:, None]  # in place: it can be gigabytes
-    return precise.float()
+    for row, factor in zip(updates.numpy(), find_factors(norms, faulty_count), strict=True):
+        if factor != 1:
+            np.multiply(row, factor, out=row, dtype=np.float64)

@@ -7,12 +7,12 @@ Only an audit therefore notices a file that is damaged while it is kept here.
 
 from typing import Final
 
-from tclearn.crypto.digest import Digest
+from tclearn.crypto.digest import Digest, find_held
 
 from .stores import Blobs
 
 RECENT_SIZE_MAX: Final = 32 * 2**20
-"""The maximum number of bytes that are kept in memory."""
+"""The maximum number of bytes that are kept in memory, unless the newest file alone has more."""
 RECENT_COUNT_MAX: Final = 512
 """The maximum number of files that are kept in memory."""
 
@@ -30,7 +30,7 @@ class RecentFiles:
         self.contents[name] = content
         self.names[content] = name
         self._size_bytes += len(content)
-        while self._size_bytes > RECENT_SIZE_MAX or len(self.names) > RECENT_COUNT_MAX:
+        while len(self.names) > (1 if self._size_bytes > RECENT_SIZE_MAX else RECENT_COUNT_MAX):
             self.drop(next(iter(self.contents)))
 
     def drop(self, name: Digest) -> None:
@@ -50,6 +50,8 @@ class RecentBlobs:
 
     def put(self, content: bytes) -> Digest:
         """Keep a content and return its digest."""
+        if find_held(content) is not None:
+            return self._store.put(content)  # its name is known, and it would displace the model
         name = self._recent.names.get(content)
         if name is None:
             name = self._store.put(content)

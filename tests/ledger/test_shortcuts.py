@@ -9,7 +9,7 @@ import pytest
 
 from tclearn.crypto import encoding
 from tclearn.crypto.decode_cache import DecodeCache
-from tclearn.crypto.digest import sha256
+from tclearn.crypto.digest import hold_file, sha256
 from tclearn.crypto.encoding import DEPTH_MAX, Encoded, decode, encode
 from tclearn.crypto.errors import EncodingError, MerkleError
 from tclearn.crypto.identity_cache import cache_by_identity
@@ -111,6 +111,15 @@ def test_recent_files_are_stored_and_limited_and_can_be_forgotten(monkeypatch: p
     with pytest.raises(BlobError):
         one.get(sha256(b"abcd"))
     assert store.get(one.put(b"abcd")) == b"abcd"
+
+
+def test_a_large_model_stays_in_memory_while_the_updates_of_its_round_are_stored(monkeypatch):
+    monkeypatch.setattr(recent_blobs, "RECENT_SIZE_MAX", 10)
+    store, recent = MemoryBlobs(), RecentFiles()
+    model, update = bytes(2**16), hold_file(b"u" * 2**16)
+    for content in (model, update.content):
+        assert store.get(RecentBlobs(store, recent).put(content)) == content
+    assert list(recent.contents.values()) == [model]
 
 
 def forgeries(blocks: list[Block]) -> dict[str, Block]:

@@ -14,6 +14,7 @@ import tclearn
 from tclearn import system
 from tclearn.config.provenance import provenance
 from tclearn.fl.models.model import from_bytes
+from tclearn.fl.update import Delta
 from tclearn.simulation.coalition import baselines
 from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining
 from tclearn.simulation.runs.reading import inputs
@@ -84,7 +85,7 @@ def audit_elsewhere(run, tolerance=None, error=0.0, **options):
     begin = BatchTraining.begin
 
     def add_error(trained):
-        return replace(trained, delta=trained.delta * (1 + error))
+        return replace(trained, delta=Delta(trained.delta.to_tensor() * (1 + error)))
 
     def begin_with_error(*arguments, **keywords):
         return begin(*arguments, **keywords).then(add_error)

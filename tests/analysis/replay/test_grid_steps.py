@@ -8,6 +8,7 @@ import pytest
 from tclearn.config.provenance import provenance
 from tclearn.fl.aggregation import chain
 from tclearn.fl.precision import GRID_STEP
+from tclearn.fl.update import Delta
 from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining
 from tclearn.simulation.runs.reading import inputs
 from tests.support.auditors import audit
@@ -38,9 +39,9 @@ def run_with_errors(folder, steps_by_author, *settings):
 
     def begin_with_error(batch, instance, *arguments, **keywords):
         def add_error(trained):
-            delta = trained.delta.clone()
+            delta = trained.delta.to_tensor()
             delta[3] += steps_by_author.get(instance, 0) * GRID_STEP
-            return replace(trained, delta=delta)
+            return replace(trained, delta=Delta(delta))
 
         return begin(batch, instance, *arguments, **keywords).then(add_error)
 

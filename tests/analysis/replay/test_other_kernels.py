@@ -18,6 +18,7 @@ from tclearn.analysis.replay.distance import measure_distance
 from tclearn.config.provenance import provenance
 from tclearn.fl.models.model import MOMENTS, ModelSpec, initial_weights, to_bytes, zero_moments
 from tclearn.fl.training import numerics
+from tclearn.fl.update import Delta
 from tclearn.simulation.coalition import bootstrap
 from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining
 from tclearn.simulation.runs.reading import inputs
@@ -58,7 +59,7 @@ def move_to_another_machine(monkeypatch, error=1e-3):
     begin = BatchTraining.begin
 
     def add_error(trained):
-        return replace(trained, delta=trained.delta * (1 + error))
+        return replace(trained, delta=Delta(trained.delta.to_tensor() * (1 + error)))
 
     def begin_with_error(*arguments, **keywords):
         return begin(*arguments, **keywords).then(add_error)

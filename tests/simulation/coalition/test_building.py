@@ -8,7 +8,7 @@ import torch
 from tclearn.fl.attacks.collusion import STEPS, adaptive_attack
 from tclearn.fl.models.model import to_bytes, unflatten
 from tclearn.fl.round import Combination
-from tclearn.fl.update import delta_to_bytes, update_digest_from_bytes
+from tclearn.fl.update import Delta, delta_to_bytes, update_digest_from_bytes
 from tclearn.fl.validation.validate import BOTH_CHECKS, Thresholds, evaluate
 from tclearn.ledger import chain
 from tclearn.ledger.errors import Violation
@@ -37,7 +37,7 @@ def state():
 
 
 def build(combination, state, base, deltas):
-    updates = [PlainUpdate(f"h{number}", delta, 30) for number, delta in enumerate(deltas)]
+    updates = [PlainUpdate(f"h{number}", Delta(delta), 30) for number, delta in enumerate(deltas)]
     base_file = to_bytes(unflatten(SPEC, base))
     return build_model(replace(PLAN, combination=combination), state, base_file, updates)
 
@@ -60,15 +60,15 @@ def test_a_round_in_which_nobody_is_admitted_gives_no_model(state):
 def test_hospitals_share_a_model_of_built_in_rules_only_if_all_its_inputs_are_equal(state):
     base, deltas = honest()
     plan = replace(PLAN, combination=Combination(("median",), 1, None))
-    updates = [PlainUpdate(f"h{number}", delta, 30) for number, delta in enumerate(deltas)]
+    updates = [PlainUpdate(f"h{number}", Delta(delta), 30) for number, delta in enumerate(deltas)]
     base_file = to_bytes(unflatten(SPEC, base))
     first = build_model(plan, state, base_file, updates)
     assert build_model(plan, state, base_file, updates).file is first.file
 
     for other_inputs in (
         (to_bytes(unflatten(SPEC, 2 * base)), updates),
-        (base_file, [PlainUpdate("h0", -9 * deltas[0], 30), *updates[1:]]),
-        (base_file, [PlainUpdate("g0", deltas[0], 30), *updates[1:]]),
+        (base_file, [PlainUpdate("h0", Delta(-9 * deltas[0]), 30), *updates[1:]]),
+        (base_file, [PlainUpdate("g0", Delta(deltas[0]), 30), *updates[1:]]),
     ):
         assert build_model(plan, state, base_file, updates) == first
         unshared = build_model(replace(plan), state, *other_inputs)
@@ -128,7 +128,7 @@ def test_the_updates_of_a_draft_are_read_once_and_vouch_for_no_other_file():
     entry = UpdateEntry("h1", update_digest_from_bytes("h1", 30, file), 30)
     last = LastUpdates()
     (update,) = last.read(SPEC, None, ((entry, file, b""),))
-    assert update.delta.equal(deltas[0])
+    assert update.delta.to_tensor().equal(deltas[0])
     for _ in range(2):
         with pytest.raises(Violation, match="BAD_UPDATE"):
             last.read(SPEC, None, ((entry, forged, b""),))

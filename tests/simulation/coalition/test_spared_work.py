@@ -8,6 +8,7 @@ import torch
 
 from tclearn.fl.attacks.attack import Attack
 from tclearn.fl.models.model import parameter_count
+from tclearn.fl.update import Delta
 from tclearn.ledger import chain
 from tclearn.ledger.format.block import core_hash
 from tclearn.loading.scenario import parse
@@ -77,7 +78,7 @@ def test_other_updates_of_the_same_authors_do_not_get_the_cached_model():
 
     def build(value):
         delta = torch.full([parameter_count(plan.model)], value)
-        updates = [PlainUpdate(author, delta, 1) for author in chosen.hospitals]
+        updates = [PlainUpdate(author, Delta(delta), 1) for author in chosen.hospitals]
         return build_model(plan, state, coalition.first_model.file, updates).file
 
     assert build(0.5) == build(0.5) != build(0.25)
@@ -91,7 +92,9 @@ def test_without_admission_only_an_update_that_is_not_finite_is_refused():
     deltas = torch.full([len(chosen.hospitals), parameter_count(plan.model)], 0.5)
     deltas[0, 0] = torch.nan
     deltas[1] *= -50
-    updates = [PlainUpdate(*pair, 1) for pair in zip(chosen.hospitals, deltas, strict=True)]
+    updates = [
+        PlainUpdate(*pair, 1) for pair in zip(chosen.hospitals, map(Delta, deltas), strict=True)
+    ]
     built = build_model(plan, state, coalition.first_model.file, updates)
     assert built.kept == chosen.hospitals[1:]
 

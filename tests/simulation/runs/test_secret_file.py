@@ -38,7 +38,7 @@ def secrets_of(name, *settings):
         *coalition.first_secrets.values(),
         *(each.seed for each in coalition.sum_keys.values()),
         files_key(coalition),
-        *([update.delta.numpy().tobytes()] if scenario.privacy else []),
+        *([update.delta.file] if scenario.privacy else []),
     }
 
 

@@ -14,7 +14,7 @@ from tclearn.fl.aggregation.chain import UPDATE_WEIGHTS
 from tclearn.fl.errors import UpdateError, WeightsError
 from tclearn.fl.models.model import ModelSpec, flatten, from_bytes, read_with_extras
 from tclearn.fl.precision import GRID_STEP
-from tclearn.fl.update import delta_from_bytes
+from tclearn.fl.update import Delta
 
 _STEPS_MAX: Final = 4
 """The grid steps by which weights may differ: the update, mean and sum each round once."""
@@ -40,7 +40,7 @@ def are_updates_near(spec: ModelSpec, base: bytes, ours: bytes, theirs: bytes) -
         return False
     try:
         start = flatten(from_bytes(spec, base)).double()
-        first, second = delta_from_bytes(spec, ours), delta_from_bytes(spec, theirs)
+        first, second = (Delta.from_file(spec, file).to_tensor() for file in (ours, theirs))
     except UpdateError, WeightsError:
         return False
     return _are_near(start + first, start + second)

@@ -41,7 +41,7 @@ class ClearAggregation(Aggregation):
         pending_proof = self._begin_proof(
             slot.prover.prepare_proof(update, self._update_context, keys=None)
         )
-        cost = {Work.PROVE: slot.costs.prove_us(update.delta.numel())}
+        cost = {Work.PROVE: slot.costs.prove_us(len(update.delta))}
         return pending_proof.then(sign_proven), cost
 
     def check(self, message: UpdateMessage) -> Contribution:
@@ -95,7 +95,9 @@ class ClearAggregation(Aggregation):
             return False
         if plan.guide is not None:
             return False  # a direction has no length; the vote checks the guided model
-        weights = apply(plan.model, from_bytes(plan.model, slot.model), part.update.delta)
+        weights = apply(
+            plan.model, from_bytes(plan.model, slot.model), part.update.delta.to_tensor()
+        )
         has_backdoor = responds_to_triggers(plan, weights, slot.state.triggers)
         if has_backdoor:
             reason = "the update brings a recalled backdoor back"

@@ -72,7 +72,7 @@ class MaskedAggregation(Aggregation):
         if keys is None:
             raise SimulationError(f"expected {slot.node} to have the keys of the epoch")
         mask = slot.prover.prepare_masking(update, place, keys, epoch_of(slot.state).threshold)
-        length = update.delta.numel()
+        length = len(update.delta)
         return mask, {
             Work.PROVE: slot.costs.prove_us(length),
             Work.MASK: slot.costs.mask_us(length, len(slot.state.members.nodes)),

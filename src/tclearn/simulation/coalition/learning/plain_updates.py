@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.models.model import ModelSpec
-from tclearn.fl.update import Update, delta_from_bytes, update_digest_from_bytes
+from tclearn.fl.update import Delta, Update, update_digest
 from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import UpdateEntry
@@ -45,15 +45,15 @@ def read_update(
         Violation: It is another update.
     """
     if norm is None:
-        delta = delta_from_bytes(spec, file)
-        actual = update_digest_from_bytes(entry.author, entry.sample_count, file)
+        update = PlainUpdate(entry.author, Delta.from_file(spec, file), entry.sample_count)
+        actual = update_digest(update)
         if actual != entry.update:
             raise Violation(Code.BAD_UPDATE, f"an update of {entry.update.hex()}", actual.hex())
-        return PlainUpdate(entry.author, delta, entry.sample_count)
+        return update
     proven = decode_proof_file(proof)
     check_committed(norm.rule, entry, proven)
     integers = check_total(norm.rule, (proven.commitment,), file)
-    delta = norm.update_of(integers)
+    delta = Delta(norm.update_of(integers))
     return PlainUpdate(entry.author, delta, entry.sample_count, integers=integers)
 
 

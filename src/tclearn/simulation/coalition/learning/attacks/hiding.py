@@ -27,6 +27,8 @@ _VICTIMS_MAX: Final = 6
 
 Deltas: TypeAlias = Mapping[NodeId, torch.Tensor]
 """The updates of a round by author, each float32[n_params]."""
+Norms: TypeAlias = Mapping[NodeId, float]
+"""The length of each author's update."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,31 +65,32 @@ class Turn:
         """Whether an earlier round began from the same model; a pipeline trains on a new one."""
         return self.slot == self.state.height + 1 and not self.state.is_new
 
-    def choose_shown(self, deltas: Deltas, agreed: Set[NodeId] | None = None) -> Set[NodeId]:
+    def choose_shown(self, norms: Norms, agreed: Set[NodeId] | None = None) -> Set[NodeId]:
         """The authors whose updates the leader shows; all of them, unless it hides.
 
         `agreed` is the choice of adaptive attackers, if they have made one.
         """
         hide = self._find_fault()
         if hide is None:
-            return deltas.keys()
+            return norms.keys()
         is_blind = self.scenario.hides_updates or self.scenario.encrypts_updates
-        order = _order_honest(self._honest_of(deltas), "first" if is_blind else hide.prefers)
-        return self._fill(hide, deltas, order, agreed or frozenset())
+        order = _order_honest(self._honest_of(norms), "first" if is_blind else hide.prefers)
+        return self._fill(hide, norms.keys(), order, agreed or frozenset())
 
     def list_options(self, deltas: Deltas) -> list[Set[NodeId]]:
         """The sets of shown authors among which adaptive attackers choose."""
         hide = self._find_fault()
+        norms = {author: l2_norm(delta) for author, delta in deltas.items()}
         if hide is None or hide.prefers != "adaptive":
-            return [self.choose_shown(deltas)]
-        honest = self._honest_of(deltas)
+            return [self.choose_shown(norms)]
+        honest = self._honest_of(norms)
         longest_first = _order_honest(honest, "longest")
         orders = [longest_first, longest_first[::-1]]
         # Hiding a victim together with the updates nearest to it moves the mean farthest.
         for victim in longest_first[:_VICTIMS_MAX]:
-            differences = {author: delta - honest[victim] for author, delta in honest.items()}
-            orders.append(_order_honest(differences, "longest"))
-        options = [self._fill(hide, deltas, order, frozenset()) for order in orders]
+            distances = {author: l2_norm(deltas[author] - deltas[victim]) for author in honest}
+            orders.append(_order_honest(distances, "longest"))
+        options = [self._fill(hide, deltas.keys(), order, frozenset()) for order in orders]
         return list(dict.fromkeys([*options, frozenset(deltas)]))
 
     @property
@@ -99,20 +102,20 @@ class Turn:
         leader = self.state.leader_at(self.slot)
         return FaultTimeline.of(self.scenario).find(Hide, leader, self._round_number)
 
-    def _honest_of(self, deltas: Deltas) -> Deltas:
+    def _honest_of(self, norms: Norms) -> Norms:
         """The updates that the leader would like to hide."""
         attackers = set(
             FaultTimeline.of(self.scenario).find_by_hospital(Poison, self._round_number)
         )
         attackers.add(self.state.leader_at(self.slot))
-        return {author: delta for author, delta in deltas.items() if author not in attackers}
+        return {author: norm for author, norm in norms.items() if author not in attackers}
 
     def _fill(
-        self, hide: Hide, deltas: Deltas, order: Sequence[NodeId], agreed: Set[NodeId]
+        self, hide: Hide, authors: Set[NodeId], order: Sequence[NodeId], agreed: Set[NodeId]
     ) -> frozenset[NodeId]:
         """The attackers and the agreed authors, then honest ones in order until they suffice."""
-        attackers = deltas.keys() - set(order)
-        shown = attackers | (deltas.keys() & agreed)
+        attackers = set(authors).difference(order)
+        shown = attackers.union(authors & agreed)
         wanted_count = max(count_summed_min(self.scenario, self.state), len(attackers) + hide.shows)
         for author in order:
             if len(shown) >= wanted_count and has_enough_authors(self.state, shown):
@@ -121,9 +124,9 @@ class Turn:
         return frozenset(shown)
 
 
-def _order_honest(deltas: Deltas, prefers: str) -> list[NodeId]:
+def _order_honest(norms: Norms, prefers: str) -> list[NodeId]:
     """The authors by a value of `Hide.prefers`, the preferred ones first."""
-    authors = sorted(deltas, key=natural_sort_key)
+    authors = sorted(norms, key=natural_sort_key)
     if prefers in ("longest", "shortest"):
-        authors.sort(key=lambda author: l2_norm(deltas[author]), reverse=prefers == "longest")
+        authors.sort(key=norms.__getitem__, reverse=prefers == "longest")
     return authors

@@ -20,7 +20,7 @@ from tclearn.fl.evaluation.sampling_error import count_patients
 from tclearn.fl.models.model import flatten, from_bytes
 from tclearn.fl.quantize import Rounding
 from tclearn.fl.tasks import MILLION
-from tclearn.fl.update import apply, l2_norm, subtract_base
+from tclearn.fl.update import Delta, apply, l2_norm, subtract_base
 from tclearn.fl.validation.step_length import measure_step, shorten_step
 from tclearn.fl.validation.validate import (
     AcceptanceThreshold,
@@ -68,27 +68,30 @@ def author_limits(plan: TrainingPlan, round_number: int) -> tuple[float, ...]:
 
 
 def fit_to_limit(
-    plan: TrainingPlan, base: bytes, delta: torch.Tensor, global_set: Samples, round_number: int
-) -> tuple[torch.Tensor, Shortening]:
+    plan: TrainingPlan, base: bytes, delta: Delta, global_set: Samples, round_number: int
+) -> tuple[Delta, Shortening]:
     """Shorten an update of the model in `base`, unless the whole of it does great harm on G.
 
     Such an update stays whole and is rejected. If it were shortened, it would pass, and its
     hospital's bad data would never lead to a quarantine.
     """
-    if plan.step_limit is None or not delta.isfinite().all():
+    if plan.step_limit is None or not delta.is_finite:
         return delta, NOT_SHORTENED
     limits = author_limits(plan, round_number)
-    short = shorten_step(plan.model, delta, limits)
-    if short.equal(delta):
+    values = delta.to_tensor()
+    short = shorten_step(plan.model, values, limits)
+    if short.equal(values):
         return delta, NOT_SHORTENED
     whole = NOT_SHORTENED
     # The first model may be lucky on G, so it is no measure of harm.
     if "global" in plan.checks and sha256(base) != plan.first_model_digest:
-        whole = _measure_whole(plan, base, delta, global_set)
+        whole = _measure_whole(plan, base, values, global_set)
     if whole.exceeds(TIMES_TOLERANCE):
         return delta, whole
-    length, _ = measure_step(plan.model, delta)
-    return short, replace(whole, kept_share=limits[0] / length if length > limits[0] else 1.0)
+    length, _ = measure_step(plan.model, values)
+    return Delta(short), replace(
+        whole, kept_share=limits[0] / length if length > limits[0] else 1.0
+    )
 
 
 def _measure_whole(
