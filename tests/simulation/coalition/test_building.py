@@ -122,6 +122,11 @@ def test_against_the_median_every_length_passes_because_none_moves_it_far():
     assert reach_of_within(Combination(("median",), 2, None)) == pytest.approx(STEPS[-1], rel=1e-3)
 
 
+def test_against_the_default_rules_colluders_stay_near_enough_not_to_be_trimmed():
+    rules = "clip", "nearest-neighbour-mixing", "trimmed-mean"
+    assert 0 < reach_of_within(Combination(rules, 2, None)) < STEPS[-2]
+
+
 def test_the_updates_of_a_draft_are_read_once_and_vouch_for_no_other_file():
     _, deltas = honest()
     file, forged = map(delta_to_bytes, deltas[:2])
