@@ -118,8 +118,13 @@ def test_against_the_mean_colluders_go_as_far_as_the_score_on_g_allows():
     assert 1 < reach_of_within(None) < STEPS[-2]
 
 
-def test_against_the_median_every_length_passes_because_none_moves_it_far():
-    assert reach_of_within(Combination(("median",), 2, None)) == pytest.approx(STEPS[-1], rel=1e-3)
+def test_against_the_median_colluders_go_as_far_as_one_of_their_values_is_the_median():
+    reach = reach_of_within(Combination(("median",), 2, None))
+    _, deltas = honest()
+    for factor, is_median in ((1.0, True), (1.25, False)):
+        sent = -factor * reach * deltas[6]
+        median = torch.stack([*deltas[:5], sent, sent]).median(0).values
+        assert bool(((median == sent) & (sent != 0)).any()) is is_median
 
 
 def test_against_the_default_rules_colluders_stay_near_enough_not_to_be_trimmed():
