@@ -1,12 +1,21 @@
 """Opens the engine of a study, and reports its failures as those of the study."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager
 
+from tclearn.config.scenario import Scenario
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.engines.engine import Engine, EngineError, EngineName, Scheduler
 
 from ..errors import StudyError
+
+
+def limit_workers(
+    workers: int | None, scheduler: Scheduler | None, scenarios: Iterable[Scenario]
+) -> int | None:
+    """The number of local workers; by default one with a GPU, where each would need a context."""
+    uses_gpu = any(scenario.training.device != "cpu" for scenario in scenarios)
+    return 1 if uses_gpu and workers is None and scheduler is None else workers
 
 
 @contextmanager
