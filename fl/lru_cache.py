@@ -21,6 +21,9 @@ class LruCache[Value]:
     _byte_count: int = field(default=0, init=False)
     """The total size of the cached values; at most `bytes_max` between calls."""
 
+    def __contains__(self, key: Hashable) -> bool:
+        return key in self._entries
+
     def get_or_compute(self, key: Hashable, compute: Callable[[], Value]) -> Value:
         """Return the value that is kept for a key, or else compute it."""
         if (entry := self._entries.pop(key, None)) is not None:

@@ -9,7 +9,8 @@ from numpy.typing import NDArray
 
 from ..attacks.attack import Target, apply_trigger
 from ..data import Samples
-from ..models.model import ModelSpec, Weights, as_tensors, scores
+from ..evaluation.outputs import predict
+from ..models.model import ModelSpec, Weights
 
 SCAN_VALUE: Final = 5.0
 """The value to which a scan sets a feature; standard deviations, if features are scaled."""
@@ -24,8 +25,8 @@ Hits = NDArray[np.bool_]
 
 
 def _predict(spec: ModelSpec, weights: Weights, samples: Samples) -> NDArray[np.int64]:
-    features, _ = as_tensors(spec, samples)
-    return scores(spec, weights, features).argmax(dim=1).numpy()
+    parts = predict(spec, weights, samples)
+    return np.concatenate([outputs.argmax(dim=1).numpy() for outputs, _ in parts])
 
 
 def hits(spec: ModelSpec, weights: Weights, samples: Samples) -> Hits:

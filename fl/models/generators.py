@@ -21,22 +21,14 @@ def seeded(key: int, *, restores: bool = True, with_torch: bool = True) -> Itera
         np.random.seed(key % 2**32)
         random.seed(key)
         if with_torch and (torch := sys.modules.get("torch")):
-            undo.callback(torch.set_rng_state, torch.get_rng_state())
-            seed_torch(key % 2**63)
+            # Unlike `torch.manual_seed`, this leaves CUDA alone until it has started.
+            for generator in (torch.default_generator, *torch.cuda.default_generators):
+                undo.callback(generator.set_state, generator.get_state())
+                generator.manual_seed(key % 2**63)
+            torch.mps.manual_seed(key % 2**63)
         if not restores:
             undo.pop_all()
         yield
-
-
-def seed_torch(seed: int) -> None:
-    """Seed the global generators of torch, for the CPU and any GPUs."""
-    import torch
-
-    if torch.accelerator.device_count():
-        torch.manual_seed(seed)
-    else:
-        # For each absent device, `torch.manual_seed` formats the call stack, which is slow.
-        torch.default_generator.manual_seed(seed)
 
 
 def read_generators() -> bytes:

@@ -1,9 +1,10 @@
 """Calls a module as plain PyTorch does: load the weights, set the mode, call, and `backward()`.
 
-This is the path of modules for which `plain_trial` rules out the faster `functional_call`.
+This is the path of a GPU, and of modules for which `plain_trial` rules out the faster
+`functional_call`.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from itertools import chain
 from typing import Any, Final, Literal
 
@@ -12,6 +13,7 @@ from torch import nn
 from torch.nn.modules.dropout import _DropoutNd
 
 from .batch_norm import DifferentiableStatistics, tracking_layers, tracks_statistics
+from .weight_names import name_weights
 
 GradientMode = Literal["train", "flags", "eval"]
 """How a module gives gradients without dropout. `eval()` may merge adapters into frozen weights.
@@ -109,21 +111,20 @@ class LastLoaded:
 
     def __init__(self) -> None:
         self._module: nn.Module | None = None
-        """The result of loading `_weights` in `_mode`; None before the first call."""
-        self._mode: GradientMode | None = None
-        self._weights: Tensors = {}
-        """A copy, because the caller may change its weights in place."""
+        self._key: Hashable = None
+        """The weights, mode and device of `_module`."""
 
     def get(
         self,
         weights: Tensors,
         mode: GradientMode | None,
-        load: Callable[[Tensors, GradientMode | None], nn.Module],
+        device: str,
+        load: Callable[[Tensors, GradientMode | None, str], nn.Module],
     ) -> nn.Module:
-        """Return the result of `load` for these weights and this mode."""
-        is_same = all(weight.equal(weights[name]) for name, weight in self._weights.items())
-        if self._module is None or mode != self._mode or not is_same:
-            self._module = load(weights, mode)
-            self._mode = mode
-            self._weights = {name: weight.detach().clone() for name, weight in weights.items()}
+        """Return the result of `load` for these weights, this mode and this device."""
+        key = name_weights(weights), mode, device
+        if self._module is None or key != self._key:
+            self._module = None  # two modules may not fit a GPU
+            self._module = load(weights, mode, device)
+            self._key = key
         return self._module

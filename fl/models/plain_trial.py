@@ -24,6 +24,7 @@ from torch import nn
 
 from tclearn.errors import Error
 
+from .devices import CPU
 from .frozen_outputs import recording_inputs
 from .generators import read_generators, seeded
 from .net import Net, trainable_parameters
@@ -217,7 +218,7 @@ def _choose_gradient_mode(net: Net, weights: Tensors) -> Net:
     expected = net.scores(weights, net.rows)
     for mode in GRADIENT_MODES:
         with suppress(Error):
-            module = net.template.last_loaded.get(weights, mode, net.load_in_mode)
+            module = net.template.last_loaded.get(weights, mode, CPU, net.load_in_mode)
             before = read_generators()
             outputs = net.run(module, net.rows)
             if read_generators() == before and are_close(outputs, expected):

@@ -9,6 +9,7 @@ from uuid import UUID, uuid4
 import torch
 from torch import nn
 
+from .devices import CPU
 from .frozen_outputs import FrozenOutputs, find_frozen_parts
 from .module_copies import is_copyable
 from .plain_calls import LastLoaded
@@ -33,6 +34,8 @@ class Template:
         """The module as it was constructed; it is never called or changed."""
         self._is_copyable = reuse and is_copyable(self.original)
         """Whether a copy can stand in for a construction; once false, it stays so."""
+        self._originals = {CPU: self.original}
+        """The original by device. Copies on a GPU are made there, without a transfer."""
         self.for_scoring = self.new_module()
         """The module that is called with the weights of any model; it is never trained."""
         self.outputs = FrozenOutputs()
@@ -49,9 +52,27 @@ class Template:
         """Return a module like the original, from its constructor."""
         return self._build(self.seed)
 
-    def new_module(self) -> nn.Module:
-        """Return a module like the original, which shares nothing with it."""
-        return copy.deepcopy(self.original) if self._is_copyable else self.construct()
+    def new_module(self, device: str = CPU, *, shares_frozen: bool = False) -> nn.Module:
+        """Return a module like the original, on a device.
+
+        It shares nothing with the original, except for the frozen parameters if `shares_frozen`.
+        """
+        if not self._is_copyable:
+            module = self.construct()
+            return module if device == CPU else module.to(device)
+        original = self.original_on(device)
+        frozen = (value for value in original.parameters() if not value.requires_grad)
+        module = copy.deepcopy(original, {id(value): value for value in frozen if shares_frozen})
+        for layer in module.modules():
+            if isinstance(layer, nn.RNNBase):
+                layer.flatten_parameters()  # cuDNN needs them in one block, which a copy loses
+        return module
+
+    def original_on(self, device: str) -> nn.Module:
+        """The original for modules on a device; without copies, that on the CPU serves all."""
+        if device not in self._originals and self._is_copyable:
+            self._originals[device] = copy.deepcopy(self.original).to(device)
+        return self._originals.get(device, self.original)
 
     def stop_copying(self) -> None:
         """Construct every further module, because a copy has behaved differently."""

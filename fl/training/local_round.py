@@ -2,24 +2,23 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from itertools import islice
+from itertools import chain, islice
 
 import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch.nn.functional import cross_entropy
 from torch.utils.data import Dataset
 
 from ..data import Samples
 from ..errors import SpecError
+from ..models.devices import Batch, read_batches
 from ..models.logits import read_logits
 from ..models.model import ModelSpec
 from ..models.net import Net
 from .kernel import shuffle_epochs
 from .loop_memory import LoopMemory, copy_state
 from .spec import ALL_ROWS, TrainingSpec
-
-Batch = tuple[torch.Tensor, torch.Tensor]
-"""Inputs and targets."""
 
 
 class LocalRound:
@@ -53,7 +52,8 @@ class LocalRound:
         self._rows = _Rows(samples, net.input_shape, net.rows.dtype)
         self._training = training
         self._key = key
-        self._class_weights = weigh_classes(training, samples, spec.class_count)
+        class_weights = weigh_classes(training, samples, spec.class_count)
+        self._class_weights = None if class_weights is None else class_weights.to(self.device)
 
     @property
     def dataset(self) -> Dataset[Batch]:
@@ -76,13 +76,12 @@ class LocalRound:
         # them in place, so it gets a new copy for each step instead.
         is_built_in = self._spec.net is None and training.loop is None
         if is_built_in and training.is_full_batch(len(self._samples)):
-            inputs, targets = self.take(torch.arange(len(self._samples)))
+            ((inputs, targets),) = self._read(np.arange(len(self._samples)), len(self._samples))
             for _ in range(training.steps or training.epochs):
-                yield inputs.to(self.device), targets.to(self.device, copy=True)
+                yield inputs, targets.clone()
             return
-        for rows in islice(self._batch_rows(), training.steps):
-            inputs, targets = self.take(rows)
-            yield inputs.to(self.device), targets.to(self.device)
+        epochs = (self._read(order, self.batch_size) for order in self._order_epochs())
+        yield from islice(chain.from_iterable(epochs), training.steps)
 
     def loss(self, outputs: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
         """Return the task's mean loss of a batch, with the class weights if there are any."""
@@ -97,8 +96,13 @@ class LocalRound:
         """Return a copy of some rows, int64[n], with inputs in the shape that the model takes."""
         return self._rows.take(rows)
 
-    def _batch_rows(self) -> Iterator[torch.Tensor]:
-        """Yield the rows of each batch, epoch after epoch; for ever if the round counts steps."""
+    def _read(self, rows: NDArray[np.int64], batch_size: int) -> Iterator[Batch]:
+        """Yield some rows on the device, with inputs in the shape that the model takes."""
+        for features, truth in read_batches(self._samples, rows, batch_size, self._training.device):
+            yield self._rows.shape_inputs(features), truth
+
+    def _order_epochs(self) -> Iterator[NDArray[np.int64]]:
+        """Yield the order of the rows in each epoch; for ever if the round counts steps."""
         size = len(self._samples)
         training = self._training
         net = self._net
@@ -111,8 +115,7 @@ class LocalRound:
         if training.steps is not None:
             used_count = min(used_count, training.steps * self.batch_size)
         epoch_count = self.epochs if training.steps is None else None
-        for order in shuffle_epochs(self._key, size, epoch_count, used_count):
-            yield from torch.split(torch.from_numpy(order), self.batch_size)
+        return shuffle_epochs(self._key, size, epoch_count, used_count)
 
 
 def weigh_classes(training: TrainingSpec, samples: Samples, count: int) -> torch.Tensor | None:
@@ -156,5 +159,8 @@ class _Rows(Dataset[Batch]):
 
     def take(self, rows: torch.Tensor) -> Batch:
         numbers = rows.numpy()
-        inputs = torch.tensor(self.samples.features[numbers]).reshape(-1, *self.input_shape)
-        return inputs.to(self.input_type), torch.tensor(self.samples.truth[numbers])
+        inputs = self.shape_inputs(torch.tensor(self.samples.features[numbers]))
+        return inputs, torch.tensor(self.samples.truth[numbers])
+
+    def shape_inputs(self, features: torch.Tensor) -> torch.Tensor:
+        return features.reshape(-1, *self.input_shape).to(self.input_type)

@@ -8,9 +8,10 @@ import re
 import sys
 import threading
 import warnings
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
+from functools import cache, partial
 from importlib import import_module
 from typing import Any, Final
 
@@ -19,10 +20,13 @@ _DETERMINISTIC: Final = 1
 
 It chooses the same algorithms as the mode `error`, but also allows operations without a
 deterministic implementation, such as `MaxUnpool2d`. On a CPU, their results vary only if threads
-race, and there is one thread.
+race, and there is one thread. On a GPU they may vary, and then no audit can repeat a training.
 """
 
-_RACE_WARNING: Final = re.compile(".* does not have a deterministic implementation", re.IGNORECASE)
+_RACE_WARNING: Final = re.compile(
+    ".* (does not have a deterministic implementation|defaults to a non-deterministic algorithm)",
+    re.IGNORECASE,
+)
 _RACE_FILTER: Final = ("ignore", _RACE_WARNING, UserWarning, None, 0)
 """The entry of `warnings.filters` that hides the warning about such an operation."""
 
@@ -88,9 +92,55 @@ def pin_torch() -> None:
         torch.set_num_threads(1)
     if torch.get_deterministic_debug_mode() != _DETERMINISTIC:
         set_deterministic_mode(_DETERMINISTIC)
+    for switch in _list_cuda_switches():
+        switch.turn(False)
     # Any change to the filters makes Python repeat warnings, so this one is added only if needed.
     if _RACE_FILTER not in warnings.filters[:1]:
         warnings.filterwarnings("ignore", _RACE_WARNING.pattern, UserWarning)
+
+
+@dataclass(frozen=True, slots=True)
+class _Switch:
+    """A setting that chooses CUDA's kernels, and is off in a run."""
+
+    is_on: Callable[[], bool]
+    write: Callable[[bool], object]
+
+    def turn(self, on: bool) -> None:
+        if self.is_on() != on:
+            self.write(on)
+
+
+@cache
+def _list_cuda_switches() -> list[_Switch]:
+    import torch
+
+    backends: Any = torch.backends  # its switches have no annotations
+    cuda, cudnn = backends.cuda, backends.cudnn
+
+    def allow_tf32(on: bool, *operations: Any) -> None:
+        for operation in operations:
+            operation.fp32_precision = "tf32" if on else "ieee"
+
+    def allow_cudnn_tf32(on: bool) -> None:
+        cudnn.allow_tf32 = on  # torch refuses to read this older switch if the two disagree
+        allow_tf32(on, cudnn.conv, cudnn.rnn)
+
+    return [
+        # It would choose kernels by their speed at the time.
+        _Switch(lambda: cudnn.benchmark, partial(setattr, cudnn, "benchmark")),
+        # TF32 keeps three digits, so no tolerance of an audit on a CPU would cover it.
+        _Switch(
+            lambda: "tf32" in (cudnn.conv.fp32_precision, cudnn.rnn.fp32_precision),
+            allow_cudnn_tf32,
+        ),
+        _Switch(
+            lambda: cuda.matmul.fp32_precision == "tf32", lambda on: allow_tf32(on, cuda.matmul)
+        ),
+        # In the mode `warn`, the gradients of these kinds of attention are not deterministic.
+        _Switch(cuda.mem_efficient_sdp_enabled, cuda.enable_mem_efficient_sdp),
+        _Switch(cuda.cudnn_sdp_enabled, cuda.enable_cudnn_sdp),
+    ]
 
 
 def set_deterministic_mode(mode: int) -> None:
@@ -109,6 +159,10 @@ def _save_torch(undo: ExitStack) -> None:
     undo.callback(torch.set_default_dtype, torch.get_default_dtype())
     torch.set_default_dtype(torch.float32)
     undo.callback(_remove_race_filter)
+    for switch in _list_cuda_switches():
+        undo.callback(switch.turn, switch.is_on())
+    for generator in torch.cuda.default_generators:  # none until CUDA has started
+        undo.callback(generator.set_state, generator.get_state())
 
     backends: Any = torch.backends  # its switches have no annotations
     onednn = backends.mkldnn
@@ -157,6 +211,7 @@ def _default_modes() -> Iterator[None]:
         torch.inference_mode(False),
         torch.enable_grad(),
         torch.autocast("cpu", enabled=False),
+        torch.autocast("cuda", enabled=False) if torch.is_autocast_enabled() else nullcontext(),
         _without_default_device(),
     ):
         yield

@@ -11,7 +11,9 @@ OUT_OF_MEMORY: Final = (
     "out of memory; use fewer hospitals, a smaller model, batch or data file, or fewer workers"
 )
 
-_FAILED_ALLOCATION: Final = re.compile(r"DefaultCPUAllocator: |std::bad_alloc|\w out of memory")
+_FAILED_ALLOCATION: Final = re.compile(
+    r"DefaultCPUAllocator: |std::bad_alloc|\w:? out of memory|CU\w+_ALLOC(ATION)?_FAILED"
+)
 """Matches torch's `RuntimeError`s for a failed allocation: on the CPU, in C++, or on a GPU."""
 
 

@@ -1,4 +1,4 @@
-"""Imitates an auditor's situation: another user account, or a machine without the run's GPU."""
+"""Imitates an auditor who has another user account."""
 
 import errno
 import io
@@ -7,11 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
-import torch
-
 from tests.support.program import one_object, tclearn
-
-GPU = "cuda:7"
 
 
 def audit(run, *words, cwd=None):
@@ -53,16 +49,4 @@ def denied(paths):
         patch("os.stat", guard(os.stat, opens=False)),
         patch("os.lstat", guard(os.lstat, opens=False)),
     ):
-        yield
-
-
-@contextmanager
-def imitated_gpu():
-    """Let the CPU stand in for the device `GPU`."""
-    move = torch.Tensor.to
-
-    def stay(tensor, *arguments, **options):
-        return move(tensor, *("cpu" if str(each) == GPU else each for each in arguments), **options)
-
-    with patch("torch.cuda.device_count", lambda: 8), patch.object(torch.Tensor, "to", stay):
         yield

@@ -12,7 +12,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.models.model import from_bytes
-from tclearn.fl.validation.validate import AcceptanceThreshold, Check, Validation, evaluate
+from tclearn.fl.validation.validate import AcceptanceThreshold, Check, Validation
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -47,8 +47,6 @@ class ValidationCache:
         self._blobs = blobs
         self._files: dict[Digest, bytes] = {}
         """The decrypted and verified model files that were read at this height."""
-        self._scores: dict[Digest, int | None] = {}
-        """By model file, its score on the current G; None if it holds no model of this run."""
         self._validations: dict[_VerdictKey, Validation] = {}
         """The verdicts before the checks of `guarded`, which depend on the chain."""
         self._accepted: dict[_VerdictKey, Validator] = {}
@@ -73,7 +71,6 @@ class ValidationCache:
         """Drop all answers, because the replicas advance to the next height."""
         for answers in (
             self._files,
-            self._scores,
             self._validations,
             self._accepted,
             self._rebuilt,
@@ -112,10 +109,10 @@ class ValidationCache:
         Raises:
             BlobError: The file cannot be read.
         """
-        name = candidate.model.file
-        if name not in self._scores:
-            self._scores[name] = _score(self._plan, self._file(candidate))
-        return self._scores[name]
+        try:
+            return self._plan.score_file(self._file(candidate)).global_ppm
+        except WeightsError:
+            return None
 
     def rebuilt(self, before: ChainState, candidate: ModelCandidate) -> Rebuilt | None:
         """What building a candidate again shows; None if its files cannot be read."""
@@ -256,11 +253,3 @@ class ValidationCache:
         if name not in self._files:
             self._files[name] = self._blobs.get(name)
         return self._files[name]
-
-
-def _score(plan: TrainingPlan, file: bytes) -> int | None:
-    try:
-        weights = from_bytes(plan.model, file)
-    except WeightsError:
-        return None
-    return evaluate(plan.model, weights, plan.global_set, plan.thresholds.score)

@@ -118,10 +118,10 @@ def score_global_set(
     Raises:
         DataError: This G has no score.
     """
-    score_ppm = try_evaluate(spec, weights, global_set, score)
-    if score_ppm is None:
+    on_g = estimate(spec, weights, global_set, score, epsilon_ppm=0)
+    if on_g is None:
         raise DataError(f"in round {round_number}, {explain_unscored_global(score)}")
-    return score_ppm
+    return on_g.ppm
 
 
 def find_unscored(

@@ -7,9 +7,12 @@ which the trigger has more effect than that.
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from itertools import chain
 
 from tclearn.fl.attacks.attack import Target
 from tclearn.fl.defences.backdoor_detection import trigger_effect
+from tclearn.fl.evaluation.settled import Settled
+from tclearn.fl.kept_work import JSON
 from tclearn.fl.models.model import Weights, from_bytes
 from tclearn.fl.validation.validate import Reason, Validation
 from tclearn.ledger.format.notice import MILLION
@@ -39,10 +42,16 @@ def is_valid_trigger(plan: TrainingPlan, trigger: Trigger) -> bool:
 def responds_to_triggers(plan: TrainingPlan, weights: Weights, triggers: Iterable[Trigger]) -> bool:
     """Whether any of the triggers has more effect on the shared validation set G than its limit."""
     return any(
-        trigger_effect(plan.model, weights, plan.global_set, target_of(trigger)) > trigger.limit
+        _measure_effect(plan, weights, trigger) > trigger.limit
         for trigger in triggers
         if is_valid_trigger(plan, trigger)
     )
+
+
+def _measure_effect(plan: TrainingPlan, weights: Weights, trigger: Trigger) -> int:
+    arguments = plan.model, weights, plan.global_set
+    entry = Settled[int](JSON, *arguments, "trigger", trigger.label, *chain(*trigger.features))
+    return entry.recall_or(lambda: trigger_effect(*arguments, target_of(trigger)))
 
 
 def refuse_backdoor(

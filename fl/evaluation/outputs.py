@@ -1,0 +1,148 @@
+"""Computes a model's outputs on a set: in batches, on its device or in workers, and only once.
+
+Votes, filters, attacks, losses and results all call `predict`. The batches follow from the model
+and the set alone, so the outputs do not depend on the number of workers.
+"""
+
+import math
+import weakref
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from itertools import batched
+from typing import Final, Protocol
+
+import numpy as np
+import torch
+
+from ..data import Samples
+from ..kept_work import name_samples
+from ..models.devices import CPU, count_row_bytes, read_batches
+from ..models.model import (
+    ModelSpec,
+    Weights,
+    check_samples,
+    in_batches,
+    parameter_count,
+    rows_per_batch,
+    scores,
+)
+from ..models.model_cache import OUTPUT_BYTES_MAX
+from ..models.weight_names import name_weights
+
+_CHEAP_PRODUCTS_MAX: Final = 10**7
+"""The most rows times weights for which a logistic model or an mlp is simply computed again."""
+_SHARE_BYTES_MAX: Final = 2**26
+"""The most bytes of rows and outputs that are handled together, unless one batch is larger."""
+
+
+class _PendingOutputs(Protocol):
+    def result(self) -> torch.Tensor: ...
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Helpers:
+    """Other processes that compute shares of a set."""
+
+    count: int
+    begin: Callable[..., _PendingOutputs]
+    """Begins the call of a function with some arguments in one of them."""
+    rows_min: int
+    """The fewest rows that are worth sending a model for."""
+
+
+_HELPERS: Final[ContextVar[Helpers | None]] = ContextVar("helpers", default=None)
+
+
+@contextmanager
+def helped_by(helpers: Helpers) -> Iterator[None]:
+    """Within this context, divide the outputs of large sets among other processes."""
+    token = _HELPERS.set(helpers)
+    try:
+        yield
+    finally:
+        _HELPERS.reset(token)
+
+
+def predict(
+    spec: ModelSpec, weights: Weights, samples: Samples
+) -> Iterator[tuple[torch.Tensor, torch.Tensor]]:
+    """Yield a model's outputs on the CPU with their truth, in the order of the rows.
+
+    A part has `ModelSpec.evaluation_batch` rows. By default it is the whole set, because a loss may
+    compare rows, as Cox's does. Outputs with several axes, such as masks, come batch by batch.
+
+    Raises:
+        DataError: There are no samples, or they do not fit this model.
+    """
+    if is_cheap(spec, samples):
+        for features, truth in in_batches(spec, samples):
+            yield scores(spec, weights, features).detach(), truth
+        return
+
+    check_samples(spec, samples)
+    size = rows_per_batch(spec)
+    shares = _compute_shares(spec, weights, samples)
+    if len(samples) * _count_output_bytes(spec) <= OUTPUT_BYTES_MAX:
+        key = name_weights(weights), name_set(spec, samples)
+        shares = iter([spec.cache.outputs.get_or_compute(key, lambda: torch.cat([*shares]))])
+        if spec.evaluation_batch is None and len(spec.output_shape) == 1:
+            size = len(samples)
+    parts = (part for share in shares for part in share.split(size))
+    for start, outputs in zip(range(0, len(samples), size), parts, strict=True):
+        # A copy, because a custom task may work in place.
+        yield outputs.clone(), torch.tensor(samples.truth[start : start + size])
+
+
+def name_set(spec: ModelSpec, samples: Samples) -> Hashable:
+    """The key of a set in a model's caches."""
+    # Equal rows in a new object only cost time on a CPU. On a GPU, they might score differently.
+    return weakref.ref(samples) if spec.device == CPU else name_samples(samples)
+
+
+def is_cheap(spec: ModelSpec, samples: Samples) -> bool:
+    """Whether the outputs on a set are computed about as quickly as they are looked up."""
+    is_plain = spec.net is None and spec.device == CPU
+    return is_plain and len(samples) * parameter_count(spec) <= _CHEAP_PRODUCTS_MAX
+
+
+def _count_output_bytes(spec: ModelSpec) -> int:
+    return math.prod(spec.output_shape) * spec.dtype.itemsize
+
+
+def _compute_shares(spec: ModelSpec, weights: Weights, samples: Samples) -> Iterator[torch.Tensor]:
+    """Yield the outputs of consecutive shares of a set, each of whole batches."""
+    batch_size = rows_per_batch(spec)
+    row_bytes = count_row_bytes(samples) + _count_output_bytes(spec)
+    rows_max = batch_size * max(1, _SHARE_BYTES_MAX // (batch_size * row_bytes))
+    helpers = _HELPERS.get()
+    # Each process would have to compute the outputs of a frozen part that this one has cached.
+    has_cached_parts = spec.net is not None and bool(spec.net.cached_in_scoring)
+    if helpers is None or has_cached_parts or len(samples) < 2 * helpers.rows_min:
+        for start in range(0, len(samples), rows_max):
+            yield _compute(spec, weights, samples, start, start + rows_max)
+        return
+
+    # The shares are about equal, and as many as keep all helpers busy until the last one ends.
+    batch_count = math.ceil(len(samples) / batch_size)
+    helper_count = min(helpers.count, len(samples) // helpers.rows_min)
+    share_count = helper_count * math.ceil(len(samples) / rows_max / helper_count)
+    edges = batch_size * np.linspace(0, batch_count, min(share_count, batch_count) + 1).round()
+    shares = np.split(np.arange(len(samples)), edges[1:-1].astype(int))
+    for wave in batched(shares, helper_count, strict=False):
+        begun = [
+            helpers.begin(_compute, spec, weights, samples.take(rows), 0, len(rows))
+            for rows in wave
+        ]
+        for share in begun:
+            yield share.result()
+
+
+def _compute(
+    spec: ModelSpec, weights: Weights, samples: Samples, start: int, stop: int
+) -> torch.Tensor:
+    """The outputs of some consecutive rows. A GPU is waited for only once."""
+    rows = np.arange(start, min(stop, len(samples)))
+    batches = read_batches(samples, rows, rows_per_batch(spec), spec.device)
+    return torch.cat([scores(spec, weights, features).detach() for features, _ in batches]).cpu()

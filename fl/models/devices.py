@@ -1,0 +1,95 @@
+"""Opens a GPU, and moves sets of samples to it without a transfer for each batch."""
+
+import warnings
+from collections.abc import Iterator
+from typing import Final
+from weakref import WeakKeyDictionary
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from tclearn.errors import is_out_of_memory
+
+from ..data import Samples
+
+CPU: Final = "cpu"
+
+Batch = tuple[torch.Tensor, torch.Tensor]
+"""Features and `Samples.truth`."""
+
+_RESIDENT_BYTES_MAX: Final = 2**31
+"""The most bytes of all sets that stay on a GPU. Further sets are sent again for each pass."""
+_TRANSFER_BYTES_MAX: Final = 2**26
+"""The most bytes that are gathered for one transfer, unless a single batch is larger."""
+
+_RESIDENT: Final[WeakKeyDictionary[Samples, dict[str, Batch]]] = WeakKeyDictionary()
+"""The copies of the sets that still exist, by device."""
+
+
+def find_device_fault(device: str) -> str | None:
+    """Explain why this process cannot compute on a device; None if it can."""
+    if device == CPU:
+        return None
+    # torch also counts the cards that its driver cannot open, so only an attempt tells.
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            if (torch.device(device).index or 0) >= torch.get_device_module(device).device_count():
+                return f"torch {torch.__version__} finds no '{device}' on this machine"
+            square = torch.empty((2, 2), device=device).zero_()
+            (square @ square).tolist()
+    except (RuntimeError, AssertionError) as error:  # the second is for a torch without CUDA
+        if is_out_of_memory(error):
+            return f"the memory of '{device}' is full"
+        reason = str(error).partition("\n")[0].partition(". ")[0]
+        return f"torch {torch.__version__} cannot open '{device}' ({reason})"
+    return None
+
+
+def read_batches(
+    samples: Samples, rows: NDArray[np.int64], batch_size: int, device: str
+) -> Iterator[Batch]:
+    """Yield copies of some rows on a device, in their order and in batches."""
+    if device == CPU:
+        for start in range(0, len(rows), batch_size):
+            yield _take(samples, rows[start : start + batch_size], CPU)
+    elif (resident := _find_resident(samples, device)) is not None:
+        features, truth = resident
+        for batch in torch.from_numpy(rows).to(device).split(batch_size):
+            yield features[batch], truth[batch]
+    else:
+        for features, truth in _transfer(samples, rows, batch_size, device):
+            yield from zip(features.split(batch_size), truth.split(batch_size), strict=True)
+
+
+def _find_resident(samples: Samples, device: str) -> Batch | None:
+    """The copy of a set that stays on a GPU; None if there is no room for it."""
+    copies = _RESIDENT.setdefault(samples, {})
+    if device not in copies:
+        resident = (pair for by_device in _RESIDENT.values() for pair in by_device.values())
+        used_bytes = sum(features.nbytes + truth.nbytes for features, truth in resident)
+        if used_bytes + len(samples) * count_row_bytes(samples) > _RESIDENT_BYTES_MAX:
+            return None
+        features, truth = zip(*_transfer(samples, np.arange(len(samples)), 1, device), strict=True)
+        copies[device] = torch.cat(features), torch.cat(truth)
+    return copies[device]
+
+
+def _transfer(
+    samples: Samples, rows: NDArray[np.int64], batch_size: int, device: str
+) -> Iterator[Batch]:
+    """Yield some rows on a device, in blocks of whole batches."""
+    size = batch_size * max(1, _TRANSFER_BYTES_MAX // (batch_size * count_row_bytes(samples)))
+    for start in range(0, len(rows), size):
+        yield _take(samples, rows[start : start + size], device)
+
+
+def _take(samples: Samples, rows: NDArray[np.int64], device: str) -> Batch:
+    # Memory from torch is always aligned alike, and the last bits of some kernels depend on that.
+    features, truth = torch.tensor(samples.features[rows]), torch.tensor(samples.truth[rows])
+    return (features, truth) if device == CPU else (features.to(device), truth.to(device))
+
+
+def count_row_bytes(samples: Samples) -> int:
+    """The size of one row's features and truth."""
+    return samples.features.dtype.itemsize * samples.features.shape[1] + samples.truth[:1].nbytes

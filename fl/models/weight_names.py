@@ -1,0 +1,37 @@
+"""Names a model by the values of its weights, for caches."""
+
+import hashlib
+from collections.abc import Mapping
+from typing import Final
+
+import torch
+from torch.utils.weak import WeakIdKeyDictionary
+
+from tclearn.crypto.digest import Digest
+
+_REMEMBERED_BYTES_MIN: Final = 2**14
+"""A smaller tensor is hashed as quickly as its digest is looked up."""
+
+_DIGESTS: Final = WeakIdKeyDictionary()  # type: ignore[no-untyped-call]  # torch's
+"""By large tensor, torch's count of its changes and its digest. All hospitals name one model."""
+
+
+def name_weights(tensors: Mapping[str, torch.Tensor]) -> Digest:
+    """The digest of the values of some tensors, which only torch's operations may change."""
+    state = hashlib.sha256()
+    for name in sorted(tensors):
+        tensor = tensors[name]
+        is_small = tensor.nbytes < _REMEMBERED_BYTES_MIN
+        state.update(_view_bytes(tensor) if is_small else _digest_large(tensor))
+    return Digest(state.digest())
+
+
+def _digest_large(tensor: torch.Tensor) -> bytes:
+    known: tuple[int, bytes] | None = _DIGESTS.get(tensor)  # type: ignore[no-untyped-call]  # torch's
+    if known is None or known[0] != tensor._version:
+        known = _DIGESTS[tensor] = tensor._version, hashlib.sha256(_view_bytes(tensor)).digest()
+    return known[1]
+
+
+def _view_bytes(tensor: torch.Tensor) -> memoryview:
+    return tensor.detach().cpu().reshape(-1).view(torch.uint8).numpy().data
