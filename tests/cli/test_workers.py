@@ -133,7 +133,7 @@ def test_an_error_in_a_worker_names_the_users_line(tmp_path):
     [
         ("run quickstart --workers 0", f"--workers: expected 1 to {WORKERS_MAX}, found 0"),
         ("run quickstart --scheduler tcp://127.0.0.1:1", "--scheduler: requires --engine dask"),
-        ("audit . --workers 2", "add --level L5"),
+        ("audit . --workers 2", "add --level L4"),
     ],
 )
 def test_options_that_contradict_each_other_are_refused(words, sentence, tmp_path):

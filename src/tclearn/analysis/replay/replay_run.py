@@ -147,7 +147,7 @@ def replay(
     result = _replay(run, folders, group.replicas, inputs, tally, progress, timeline)
     if not tally.may_be_rounding or result.differences:
         return result
-    words = ["tclearn", "audit", str(run), *ACCEPT_ROUNDING]
+    words = ["tclearn", "audit", str(run), "--level", "L5", *ACCEPT_ROUNDING]
     words += [] if data is None else ["--data", str(data)]
     words += ["--allow-code"] if code_is_allowed() else []
     return replace(result, rounding_command=command_line(words))

@@ -78,8 +78,8 @@ def audit(
         str | None,
         typer.Option(
             metavar="SHARE",
-            help="At L5, how far a model may be from the retrained one, relative to the round's "
-            "update, such as 0.1%.",
+            help="At L4 and L5, accept another machine's rounding: how far a model may be from the "
+            "recomputed one, relative to the round's update, such as 0.1%.",
         ),
     ] = None,
     workers: WorkersOption = None,
