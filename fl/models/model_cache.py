@@ -6,28 +6,34 @@ from typing import Any, Final
 import torch
 
 from ..lru_cache import LruCache
+from .devices import CPU
 
 OUTPUT_BYTES_MAX: Final = 2**28
 """The size of all cached outputs. Larger ones are computed again for each use."""
 _OUTPUTS_MAX: Final = 256
-_SCORES_MAX: Final = 2**16
-"""Enough for every verdict of a long run; one takes about two kilobytes."""
+_CPU_SCORES_MAX: Final = 2**9
+"""Enough for the verdicts of a round. A CPU computes a forgotten score exactly as before."""
+_GPU_SCORES_MAX: Final = 2**17
+"""Enough for every verdict of a long run; one takes at most two kilobytes."""
 
 
 class ModelCache:
     """The caches of a `ModelSpec`, which end with it. `fl.evaluation` fills them."""
 
-    def __init__(self) -> None:
+    def __init__(self, device: str) -> None:
+        self._device = device
         self.outputs: LruCache[torch.Tensor] = LruCache(
             count_max=_OUTPUTS_MAX,
             bytes_max=OUTPUT_BYTES_MAX,
             count_bytes=lambda outputs: outputs.nbytes,
         )
         self.scores: LruCache[Any] = LruCache(
-            count_max=_SCORES_MAX, bytes_max=0, count_bytes=lambda _: 0
+            count_max=_CPU_SCORES_MAX if device == CPU else _GPU_SCORES_MAX,
+            bytes_max=0,
+            count_bytes=lambda _: 0,
         )
         """Small results that follow from outputs, and outlive them."""
 
-    def __reduce__(self) -> tuple[Callable[[], "ModelCache"], tuple[()]]:
+    def __reduce__(self) -> tuple[Callable[[str], "ModelCache"], tuple[str]]:
         """A worker process begins with empty caches."""
-        return ModelCache, ()
+        return ModelCache, (self._device,)
