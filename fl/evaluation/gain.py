@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..tasks import MILLION
+from ..tasks.regression import convert_to_r2
 from .performance import Evaluation, Metric
 from .sampling_error import GROUPS_MAX, standard_error
 from .scoring import Score
@@ -77,7 +78,7 @@ class Assignment:
 
 
 class SquaredErrors(Assignment):
-    """Regression models, scored by an R² that may be negative.
+    """Regression models, scored by one R² over all their rows.
 
     Every row counts by its squared error, in units of the variance within the models' sets of rows.
     A mean of the sets' own R² would be ruled by a small site whose few targets happen to be alike.
@@ -88,7 +89,7 @@ class SquaredErrors(Assignment):
         rows, errors = self._errors
         if subset is not None:
             errors = errors[np.isin(rows, subset)]
-        return math.floor((1 - errors.mean()) * MILLION) if len(errors) else None
+        return convert_to_r2(errors.mean()) if len(errors) else None
 
     def estimate_patient_effect(self, name: Score, strata: NDArray[np.int64]) -> int:
         """Return one patient's equal share of the score, which is a mean over patients."""
@@ -108,7 +109,7 @@ class SquaredErrors(Assignment):
             outputs, targets = np.hsplit(model.tallies["r2"][rows], 2)
             means = targets.mean(axis=0)
             if not np.isfinite(outputs).all():
-                outputs = means  # such a model scores 0, as it does everywhere else
+                outputs = np.full_like(outputs, np.inf)  # so that every subset of its rows is worst
             scored_rows.append(rows)
             errors.append(np.square(outputs - targets))
             deviations.append(np.square(means - targets))

@@ -40,6 +40,11 @@ Batch: TypeAlias = tuple["Tensor", "Tensor"]
 """The features and the targets of some rows."""
 
 
+def floor_for_vote(score_ppm: int) -> int:
+    """Return a score as hospitals sign and compare it: the ledger holds no negative score."""
+    return max(0, score_ppm)
+
+
 class Task(ABC):
     """A kind of prediction.
 
@@ -122,7 +127,8 @@ class Task(ABC):
         """Return a score in millionths, 0 to 1,000,000; higher is better. Here it is exp(-loss).
 
         It is None if these rows cannot rank models, which must depend on their targets alone.
-        Otherwise, outputs that are not finite score 0.
+        Otherwise, outputs that are not finite get the lowest score. Only R² can be negative, so
+        whoever votes on a score passes it through `floor_for_vote`.
         """
         if not np.isfinite(tallies).all():
             return 0

@@ -1,5 +1,6 @@
 """One or more numbers per row, learned with the squared error."""
 
+import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -12,14 +13,23 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 _QUARTILES: Final = (0.25, 0.5, 0.75)
+_R2_MIN: Final = -1e9
+"""The R² of outputs that are not finite, and the lowest of any. In millionths, it is still exact in
+the floats of JSON and of tables."""
+
+
+def convert_to_r2(error: float) -> int:
+    """Return the R² in millionths of a mean squared error, in units of the targets' variance."""
+    r2 = 1 - error
+    return math.floor((r2 if r2 > _R2_MIN else _R2_MIN) * MILLION)  # NaN fails the comparison
 
 
 @dataclass(frozen=True)
 class Regression(Task):
     """The targets are float32[n, k]. A model predicts them standardised, whatever their unit.
 
-    Hospitals vote on `fit`, 1 / (1 + mean squared error / variance on G), because `r2` stays at 0
-    until a model beats the mean. `r2` is the mean over the targets, and at least 0.
+    Hospitals vote on `fit`, 1 / (1 + mean squared error / variance on G), because a vote on `r2`
+    sees 0 until a model beats the mean. `r2` is the mean over the targets, and may be negative.
     """
 
     means: tuple[float, ...] = (0.0,)
@@ -65,10 +75,10 @@ class Regression(Task):
         if name == "r2" and not np.ptp(targets, axis=0).all():
             return None
         if not np.isfinite(outputs).all():
-            return 0
+            return convert_to_r2(math.inf) if name == "r2" else 0
         errors = np.square(outputs - targets).mean(axis=0)
         if name == "r2":
-            return int(max(0.0, 1 - (errors / targets.var(axis=0)).mean()) * MILLION)
+            return convert_to_r2((errors / targets.var(axis=0)).mean())
         return int(MILLION / (1 + errors.mean()))
 
     def corrupt(

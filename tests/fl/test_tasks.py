@@ -101,7 +101,9 @@ def test_the_scores_of_regression_are_those_of_scikit_learn(seed):
     errors = metrics.mean_squared_error(truth, predicted, multioutput="raw_values")
     expected = 1 / (1 + (errors / truth.var(axis=0)).mean())
     assert score(task, "fit", outputs, targets) == millionths(expected)
-    assert score(task, "r2", -outputs, targets) == 0
+    reversed_r2 = metrics.r2_score(truth, task.predict(torch.tensor(-outputs)).numpy())
+    assert reversed_r2 < -1
+    assert score(task, "r2", -outputs, targets) == millionths(reversed_r2)
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -118,10 +120,11 @@ def test_dice_is_the_f1_score_of_each_label_that_an_image_has(seed):
 
 @pytest.mark.parametrize("name", OTHERS)
 @pytest.mark.parametrize("value", [math.nan, math.inf, -math.inf])
-def test_an_output_that_is_not_finite_scores_nothing(name, value):
+def test_an_output_that_is_not_finite_gets_the_lowest_score(name, value):
     task, outputs, targets = example(name, 0)
     outputs.flat[0] = value
-    assert {score(task, each, outputs, targets) for each in task.scores} == {0}
+    for each in task.scores:
+        assert score(task, each, outputs, targets) == (-(10**15) if each == "r2" else 0)
 
 
 @pytest.mark.parametrize("name", OTHERS)

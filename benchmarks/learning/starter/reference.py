@@ -80,8 +80,8 @@ class Reference:
         values = np.unique(truth)
         if len(values) < 2:
             return math.nan
-        if metric == "r2":  # tclearn reports no R² below 0
-            return 100 * max(0, float(metrics.r2_score(truth, predictions)))
+        if metric == "r2":
+            return 100 * float(metrics.r2_score(truth, predictions))
         areas = [metrics.roc_auc_score(truth == label, predictions[:, label]) for label in values]
         return 100 * float(np.mean(areas))
 

@@ -25,12 +25,12 @@ def or_dash(value: object) -> str:
 
 def percent(millionths: float | None) -> str:
     """Format a score or another fraction that is given in millionths."""
-    return "-" if millionths is None else f"{millionths / 10_000:.1f} %"
+    return "-" if millionths is None else f"{millionths / 10_000:z.1f} %"
 
 
 def percent_of_one(fraction: float, decimals: int = 1) -> str:
     """Format a fraction from 0 to 1."""
-    return f"{100 * fraction:.{decimals}f} %"
+    return f"{100 * fraction:z.{decimals}f} %"
 
 
 def seconds(time_us: float) -> str:

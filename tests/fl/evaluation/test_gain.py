@@ -6,7 +6,7 @@ from scipy.stats import ttest_rel
 
 from tclearn.fl.data import Samples
 from tclearn.fl.evaluation.gain import Assignment, SquaredErrors, combine_leads, estimate_leads
-from tclearn.fl.evaluation.performance import Evaluation
+from tclearn.fl.evaluation.performance import Evaluation, Metric
 from tclearn.fl.tasks import CLASSIFICATION, TASKS
 
 
@@ -83,5 +83,10 @@ def test_a_tiny_site_with_alike_targets_does_not_rule_the_gain():
     assert low > 0
 
 
-def test_a_regression_model_that_is_not_finite_scores_zero():
-    assert predict(np.full(4, np.nan), np.arange(4.0), [4]).score("r2") == 0
+@pytest.mark.parametrize("output", [np.nan, np.inf, -np.inf])
+def test_a_regression_model_that_is_not_finite_ranks_above_no_finite_one(output):
+    broken, far, farthest = (
+        predict(np.array([first, 1, 2, 3]), np.arange(4.0), [4]) for first in (output, 1e4, 3e38)
+    )
+    assert broken.score("r2") <= farthest.score("r2") < far.score("r2") < -1_000_000
+    assert broken.models[0].score_all(Metric("r2", "r2")) == broken.score("r2")

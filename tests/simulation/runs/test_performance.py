@@ -168,6 +168,26 @@ def test_a_regression_predicts_and_exports_values_in_their_own_unit(frame):
     np.testing.assert_allclose(by_formula, table.prediction_weight, rtol=1e-5)
 
 
+@pytest.mark.parametrize("tolerance", ["3 %", "auto"])
+def test_a_negative_r2_is_reported_whole_but_signed_as_zero(tolerance):
+    settings = scenario(["weight"], targets=["weight"]) | {"task": "regression", "rounds": 2}
+    settings["validation"] = {"score": "r2", "epsilon_global": tolerance, "checks": ["global"]}
+    settings["faults"] = [
+        {"kind": "poison", "hospital": [1, 2], "attack": "sign-flip", "factor": 5}
+    ]
+    settings["expect"] = {"containment": "any", "learning": "any"}
+    run = tclearn.run(settings, "run")
+
+    r2 = r2_score(run.predictions.true_weight, run.predictions.prediction_weight)
+    score = run.summary["performance"]["scores"][0]
+    assert r2 < -1
+    assert run.test_scores.coalition_score_fraction[0] == pytest.approx(r2, abs=1e-5)
+    assert score["interval"][0] < 1e6 * r2 < score["interval"][1] < 0
+    assert set(run.rounds.global_score_fraction.dropna()) == {0}
+    for words in "audit run --level L4", "export-model run", "report run":
+        assert called(*words.split())[0] == 0
+
+
 def test_a_cox_model_is_exported_as_a_hazard_and_not_as_classes():
     onnx = pytest.importorskip("onnx")
     cox = scenario(["time", "event"], targets=["time", "event"]) | {"task": "survival"}

@@ -98,7 +98,7 @@ def test_hospitals_whose_training_diverges_are_named(file, setting, zeroed):
 def test_a_regression_that_learns_nothing_is_no_better_than_a_constant(file):
     settings = "task=regression", "data.source=risk.npz", "training.learning_rate=9", "rounds=1"
     text = warnings_of(file, *settings, "proof.norm_bound=4")
-    assert "r2 on T is 0.0 %, which is no better than a constant" in text
+    assert "r2 on T is -6.1 %, which is no better than a constant" in text
 
 
 def test_a_score_that_is_undefined_for_a_constant_does_not_end_the_run(file):

@@ -149,7 +149,7 @@ def _name_test_score(facts: Summary) -> tuple[str, str]:
 
 
 def _format_test_score(score: int, metric: str) -> str:
-    """Format a score in millionths; a negative R2 is stored as 0."""
+    """Format a score in millionths; earlier releases stored a negative R2 as 0."""
     return "at most 0 %" if score == 0 and metric == name_metric("r2") else percent(score)
 
 

@@ -1,6 +1,7 @@
 """The opening figure of a threshold report: the test score against the number of attackers."""
 
 from collections.abc import Iterator
+from math import inf
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one, plural
@@ -21,7 +22,7 @@ def chart_scores(facts: ToleranceFacts) -> LineChart | None:
     if scores is None or scores.honest is None or size < 1:
         return None
     if scores.drops:
-        lines = [_draw_worst(scores.honest, scores), *_draw_defence(facts)]
+        lines = [_draw_worst(scores.honest, scores), *_draw_defence(facts, scores.metric)]
     else:
         lines = [*_draw_each_attack(scores.honest, scores)]
     if not lines:
@@ -58,26 +59,29 @@ def _describe_curve(facts: ToleranceFacts, scores: ModelScores) -> Iterator[str]
         yield "Some points only repeated the worst attack found with another number of attackers."
 
 
-def _add_to_score(score: float, change: float | None, sign: int = 1) -> float | None:
-    return None if change is None else min(1.0, max(0.0, score + sign * change))
+def _add_to_score(
+    score: float, change: float | None, metric: str | None, sign: int = 1
+) -> float | None:
+    least = -inf if metric == "r2" else 0.0
+    return None if change is None else min(1.0, max(least, score + sign * change))
 
 
 def _draw_worst(honest: float, scores: ModelScores) -> Line:
     """The score under the worst attack of each number, with the interval of its drop."""
-    drops = scores.drops
+    drops, metric = scores.drops, scores.metric
     notes = (f"{describe_attack(drop)}: {percent_of_one(honest - drop.value)}" for drop in drops)
     return Line(
         name="worst attack found",
         x=(0, *(len(drop.hospitals) for drop in drops)),
-        y=(honest, *(_add_to_score(honest, drop.value, -1) for drop in drops)),
+        y=(honest, *(_add_to_score(honest, drop.value, metric, -1) for drop in drops)),
         role=series(0),
-        low=(None, *(_add_to_score(honest, drop.first_interval[1], -1) for drop in drops)),
-        high=(None, *(_add_to_score(honest, drop.first_interval[0], -1) for drop in drops)),
+        low=(None, *(_add_to_score(honest, drop.first_interval[1], metric, -1) for drop in drops)),
+        high=(None, *(_add_to_score(honest, drop.first_interval[0], metric, -1) for drop in drops)),
         notes=(f"no attack: {percent_of_one(honest)}", *notes),
     )
 
 
-def _draw_defence(facts: ToleranceFacts) -> Iterator[Line]:
+def _draw_defence(facts: ToleranceFacts, metric: str | None) -> Iterator[Line]:
     """The chosen defence, at the one number of attackers against which it was tried."""
     defence = facts.defence
     count = facts.thresholds["model"].breaks
@@ -91,8 +95,8 @@ def _draw_defence(facts: ToleranceFacts) -> Iterator[Line]:
         role=series(2),
         look="points",
         symbol="diamond",
-        low=(_add_to_score(defence.before, defence.low),),
-        high=(_add_to_score(defence.before, defence.high),),
+        low=(_add_to_score(defence.before, defence.low, metric),),
+        high=(_add_to_score(defence.before, defence.high, metric),),
         notes=(f"{' '.join(defence.settings)} gains {gain}",),
     )
 

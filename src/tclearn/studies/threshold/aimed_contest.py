@@ -135,7 +135,7 @@ class Contest:
         honest = [self._read_rate(rate) for rate in controls]
         attacked = [self._read_rate(rate) for rate in errors]
         rises = [round((new - old) * PPM) for old, new in zip(honest, attacked, strict=True)]
-        low, high = to_fractions(mean_interval(rises, CONFIDENCE))
+        low, high = to_fractions(mean_interval(rises, CONFIDENCE), limit=1.0)
 
         honest_rows, rows = self._scorer.attacked([NO_ATTACK, plan], seeds)
         harm = AimedHarm(
