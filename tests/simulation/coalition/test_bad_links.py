@@ -103,3 +103,19 @@ def test_lost_requests_are_not_taken_for_a_halt(tmp_path):
         },
     }
     assert run(tmp_path, **keys).verdicts["termination"] == "held"
+
+
+def test_an_applicant_asks_again_as_soon_as_a_slow_download_ends(tmp_path):
+    """One link carries blocks hardly faster than the chain grows, so any pause leaves it behind."""
+    played = run(
+        tmp_path,
+        protocol="pbft",
+        rounds=7,
+        model={"kind": "mlp", "hidden": [256, 256]},
+        training={"baselines": "none"},
+        validation={"epsilon_global": "30 %", "epsilon_local": "60 %"},
+        signature="ML-DSA-44",
+        network={"tcp": True, "bandwidth": "1 Mbit/s"},
+        notices=[{"kind": "join", "hospital": LATE, "from_round": 6}],
+    )
+    assert played.verdicts["requests"] == "held"
