@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tclearn.config.errors import ScenarioError
 from tclearn.config.networks.network import IDEAL_NETWORK
 from tclearn.loading.scenario import parse, resolve_scenario, resolved_yaml, scenario_digest
 from tclearn.simulation.consensus_only.properties import Property
@@ -67,19 +68,37 @@ def test_a_graph_file_with_all_bandwidths_gets_no_further_limit(tmp_path, last, 
         ({"order": "fifo"}, True),
         (FAST, True),
         ({"tcp": False}, False),
-        ({"reordering": "1 %"}, False),
-        ({"retransmit": "never"}, False),
-        ({"order": "free"}, False),
     ],
 )
-def test_only_keys_that_contradict_tcp_turn_it_off(keys, has_tcp):
+def test_only_its_own_key_turns_tcp_off(keys, has_tcp):
     assert load_network(keys).network.tcp is has_tcp
 
 
+AGAINST_TCP = [("reordering", "1 %"), ("retransmit", "never"), ("order", "free")]
+
+
+@pytest.mark.parametrize(("key", "value"), AGAINST_TCP)
+def test_a_key_that_tcp_rules_out_is_refused_until_tcp_is_off(key, value):
+    for text in "scenario: x", resolved_yaml(load_network({})):
+        with pytest.raises(ScenarioError, match=rf"network\.{key}: .*network\.tcp"):
+            parse(text, "x.yaml", overrides=[f"network.{key}={value}"])
+    assert not load_network({key: value, "tcp": False}).network.tcp
+
+
+@pytest.mark.parametrize(("key", "value"), AGAINST_TCP)
+def test_a_stored_run_in_which_such_a_key_turned_tcp_off_keeps_its_digest(tmp_path, key, value):
+    scenario = load_network({key: value, "tcp": False})
+    tree = resolve_scenario(scenario)
+    tree["network"]["tcp"] = "auto"
+    (tmp_path / "scenario.yaml").write_text(json.dumps(tree))
+    stored = read_run_scenario(tmp_path)
+    assert (stored.network.tcp, scenario_digest(stored)) == (False, scenario_digest(scenario))
+
+
 def test_the_defaults_of_a_stored_scenario_follow_later_changes():
-    settings = ["network.uplink=5 Mbit/s", "network.reordering=1 %"]
+    settings = ["network.uplink=5 Mbit/s"]
     network = parse(resolved_yaml(load_network({})), "x.yaml", overrides=settings).network
-    assert (network.tcp, list_rates(network)) == (False, [5] * 4)
+    assert list_rates(network) == [5] * 4
 
 
 def test_a_digest_depends_on_the_network_and_not_on_its_spelling():
@@ -90,7 +109,7 @@ def test_a_digest_depends_on_the_network_and_not_on_its_spelling():
 
 
 def test_a_run_from_before_downlinks_and_tcp_has_neither(tmp_path):
-    tree = resolve_scenario(load_network({"uplink": "5 Mbit/s", "order": "free"}))
+    tree = resolve_scenario(load_network({"uplink": "5 Mbit/s"}))
     del tree["network"]["tcp"], tree["network"]["downlink"], tree["network"]["order"]
     (tmp_path / "scenario.yaml").write_text(json.dumps(tree))
     network = read_run_scenario(tmp_path).network

@@ -652,7 +652,15 @@ def sentences_about(fields: dict[str, Any]) -> list[str]:
         {"hospitals": 1000, "rounds": 100_000},
         {"costs": "my-profile"},
         {"network": {"bandwidth": "unlimited"}},
-        {"network": {"loss": 1, "retransmit": "never", "duplication": 1, "reordering": 1}},
+        {
+            "network": {
+                "tcp": False,
+                "loss": 1,
+                "retransmit": "never",
+                "duplication": 1,
+                "reordering": 1,
+            }
+        },
         {"network": {"gst": "0 s", "before_gst": {"loss": 1}}},
         {"network": {"regions": {"preset": "europe", "jitter": 0}}},
         wall(["hospital-1"], ["hospital-1", "hospital-2"], from_round=10, until_round=10),

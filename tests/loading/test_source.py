@@ -484,7 +484,9 @@ def networks(names: list[str]) -> st.SearchStrategy[dict[str, Any]]:
             optional={"jitter": PERCENTS},
         ),
     }
-    return st.fixed_dictionaries({}, optional=more) | st.fixed_dictionaries(late)
+    return st.fixed_dictionaries({"tcp": st.just(False)}, optional=more) | st.fixed_dictionaries(
+        late
+    )
 
 
 def quorum_sets(names: list[str]) -> st.SearchStrategy[dict[str, Any]]:
@@ -688,7 +690,7 @@ def test_every_field_is_part_of_the_digest() -> None:
         ("network.retransmit", "1 s"),
         ("network.duplication", "1 %"),
         ("network.order", "fifo"),
-        ("network.reordering", "1 %"),
+        ("network", "{tcp: false, reordering: 1 %}"),
         ("network.regions", "{preset: world}"),
         ("network.regions", "{preset: world, jitter: 0 %}"),
         ("network", "{gst: 1 s, before_gst: {loss: 1 %}}"),
@@ -720,7 +722,9 @@ def test_what_a_later_key_means_when_it_is_absent_is_no_part_of_the_digest() -> 
         ("network.reordering", "0 %"),
     ]:
         assert with_change(path, value) == plain
-    assert with_change("network.order", "free") == with_change("network.tcp", "false")
+    assert with_change("network", "{tcp: false, order: free}") == with_change(
+        "network.tcp", "false"
+    )
     partition = "{kind: partition, groups: [[hospital-1], [hospital-2]], heal: 1 s"
     kept = with_change("faults", f"[{partition}}}]")
     assert with_change("faults", f"[{partition}, drop: false}}]") == kept

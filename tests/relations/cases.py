@@ -42,7 +42,7 @@ _MORE_FEATURES = (
     "validation: {score: auroc}",
     "network: {graph: ring}",
     "network: {loss: 10 %}",
-    "network: {graph: lossy.gml, retransmit: never}",
+    "network: {graph: lossy.gml, tcp: false, retransmit: never}",
     "network: {uplink: 1 Mbit/s}",
     "network: {downlink: 1 Mbit/s}",
     "network: {tcp: true, uplink: 2 Mbit/s, downlinks: {hospital-2: 1 Mbit/s}}",

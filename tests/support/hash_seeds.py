@@ -39,7 +39,7 @@ from tests.support.program import one_object, tclearn
 from tests.support.studies import full_row
 from tests.support.trials import MINUTE_US, coalition, faults
 
-LOSSY = ("--set", "network={loss: 20 %, retransmit: never}")
+LOSSY = ("--set", "network={loss: 20 %, tcp: false, retransmit: never}")
 CRASHES = (
     "faults=[{kind: crash, hospital: hospital-2, at: 100 ms, recover: 2 s}, "
     "{kind: crash, hospital: hospital-3, at: 3 s, recover: 4 s}]"

@@ -64,7 +64,7 @@
 - name: a graph file has the loss
   relation: heals
   seed: 0
-  pieces: ["network: {graph: lossy.gml, retransmit: never}"]
+  pieces: ["network: {graph: lossy.gml, tcp: false, retransmit: never}"]
 - name: a hospital that joined is down for a minute
   relation: heals
   seed: 5
@@ -103,7 +103,7 @@
   relation: protocol
   seed: 0
   pieces:
-    - "network: {loss: 85 %, retransmit: never}"
+    - "network: {loss: 85 %, tcp: false, retransmit: never}"
     - "faults: [{kind: partition, groups: [[4], [1, 2, 3]], from_round: 3, until_round: 3, drop: true}]"
 - name: a quarantine takes a slot under a privacy budget
   relation: learning
@@ -166,7 +166,7 @@
   seed: 910058
   pieces:
     - "training: {scheme: fedavg}"
-    - "network: {uplink: 1 Mbit/s, graph: lossy.gml, retransmit: never}"
+    - "network: {uplink: 1 Mbit/s, graph: lossy.gml, tcp: false, retransmit: never}"
     - "faults: [{kind: equivocate, hospital: 2, what: proposal, from_round: 5, until_round: 5}]"
     - "faults: [{kind: silence, hospital: 4, until_round: 4}]"
 - name: a hospital needs a crashed peer and an idle liar leaves no correct quorum

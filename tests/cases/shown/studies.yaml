@@ -94,7 +94,7 @@ priced-forks:
 
 lossy:
   file: |
-    scenario: {hospitals: 4, rounds: 1, protocol: majority, time_limit: 3 s, network.retransmit: never}
+    scenario: {hospitals: 4, rounds: 1, protocol: majority, time_limit: 3 s, network: {tcp: false, retransmit: never}}
     sweep: {network.loss: [0 %, 30 %, 90 %]}
     question: {kind: mean, of: latency_us}
     replications: 8

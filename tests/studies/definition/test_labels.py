@@ -57,23 +57,14 @@ def test_an_axis_that_acts_in_some_cell_is_accepted(text):
 @pytest.mark.parametrize(
     ("sweep", "settings", "expected"),
     [
-        ("network.reordering: [0 %, 1 %]", (), {(False, 10**8)}),
-        ("network.order: [fifo, free]", (), {(False, 10**8)}),
-        ("network.retransmit: [1 s, never]", ("network=ring",), {(False, 10**8)}),
         ("network.retransmit: [1 s, 2 s]", (), {(True, 10**8)}),
         ("network.bandwidth: [unlimited, 1 Gbit/s]", (), {(True, None)}),
         ("network.bandwidth: [unlimited, 1 Gbit/s]", ("network.uplink=1 Mbit/s",), {(True, 10**6)}),
         ("n: {usual: {}, lan: {network.bandwidth: 1 Gbit/s}}", (), {(True, None)}),
-        ("network: [{reordering: 0 %}, {reordering: 5 %}]", (), {(False, 10**8)}),
-        ("n: {reset: {network: {}}, free: {network.order: free}}", (), {(False, 10**8)}),
         (f"n: {{usual: {{}}, limited: {{network.graph: {LIMITED_STAR}}}}}", (), {(True, None)}),
         ("network.tcp: [auto, false]", (), {(True, 10**8), (False, 10**8)}),
         ("n: {usual: {}, free: {network.uplink: unlimited}}", (), {(True, 10**8), (True, None)}),
-        (
-            "n: {a: {network.tcp: auto}, b: {}, c: {network.order: free}}",
-            (),
-            {(True, 10**8), (False, 10**8)},
-        ),
+        ("network.reordering: [0 %, 1 %]", ("network.tcp=false",), {(False, 10**8)}),
     ],
 )
 def test_an_axis_of_one_network_key_changes_nothing_else(sweep, settings, expected):
@@ -81,6 +72,26 @@ def test_an_axis_of_one_network_key_changes_nothing_else(sweep, settings, expect
     for each in (study, planned(resolved_yaml(study.file))):
         networks = [family.task.scenario.network for family in each.families]
         assert {(network.tcp, network.uplink_of("hospital-1")) for network in networks} == expected
+
+
+@pytest.mark.parametrize(
+    "sweep",
+    [
+        "network.reordering: [0 %, 1 %]",
+        "network.order: [fifo, free]",
+        "network.retransmit: [1 s, never]",
+        "network: [{reordering: 0 %}, {reordering: 5 %}]",
+        "n: {reset: {network: {}}, free: {network.order: free}}",
+    ],
+)
+def test_an_axis_against_tcp_is_refused_but_a_stored_one_keeps_tcp_off(tmp_path, sweep):
+    study = planned(LATENCY + f"sweep: {{{sweep}}}")
+    with pytest.raises(StudyError, match=r"network\.tcp"):
+        run_study(study, tmp_path / "study", engine=Here())
+    assert not (tmp_path / "study").exists()
+
+    stored = planned(resolved_yaml(study.file))
+    assert {family.task.scenario.network.tcp for family in stored.families} == {False}
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "scp"])

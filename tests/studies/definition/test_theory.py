@@ -209,7 +209,7 @@ def test_theory_looks_at_all_numbers_up_to_the_last_one_tried() -> None:
         ("latency_us", SILENCE, {}),
         ("termination", {"kind": "twin"}, {}),
         ("termination", {"kind": "crash", "at": "1 s"}, {}),
-        ("termination", SILENCE, {"network": {"loss": "1 %", "retransmit": "never"}}),
+        ("termination", SILENCE, {"network": {"loss": "1 %", "tcp": False, "retransmit": "never"}}),
         (
             "termination",
             SILENCE,

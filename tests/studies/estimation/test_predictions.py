@@ -23,7 +23,7 @@ POISON = "question.of=judgement; faulty.fault={attack: sign-flip, accepts: true}
 PRICE = FORK + "question.kind=mean; faulty.incentives={gain: 100, bribe: 10, deposit: 5}; "
 COST = PRICE + "question.of=attack_cost; "
 NO_LEADER = "faults=[{kind: crash, hospital: 1}]"
-LOSSY = "network={loss: 5 %, retransmit: never}"
+LOSSY = "network={loss: 5 %, tcp: false, retransmit: never}"
 LATE = "network={gst: 1 min, before_gst: {latency: 9 s}}; question.spare_timeouts=2; "
 UNKNOWN = [None] * 4
 TWO_OR_MORE = 11 / 16

@@ -367,7 +367,17 @@ class NetworkSection(Section):
         """Whether messages travel over TCP."""
         if self.tcp_choice != "auto":
             return self.tcp_choice
-        return not (self.reordering_ppm or self.order == "free" or self.retransmit_us is None)
+        return self.key_against_tcp is None  # only stored files have both
+
+    @property
+    def key_against_tcp(self) -> str | None:
+        """The first key with a value that TCP rules out, if there is one."""
+        conflicts = {
+            "reordering": self.reordering_ppm > 0,
+            "order": self.order == "free",
+            "retransmit": self.retransmit_us is None,
+        }
+        return next((key for key, is_set in conflicts.items() if is_set), None)
 
     @property
     def _common_uplink(self) -> int | None:

@@ -1,8 +1,8 @@
 """Keeps an axis from also changing a default that follows one of its keys.
 
-`reordering` turns TCP off, and a `bandwidth` removes the default uplink. If only some cells did so,
-reordering would seem to speed a run up, and an unlimited bandwidth to slow it down. `privacy`
-removes the local validation sets, so only its cells would train on those patients.
+A `bandwidth` removes the default uplink. If only some cells did so, an unlimited bandwidth would
+seem to slow a run down. `privacy` removes the local validation sets, so only its cells would train
+on those patients. In a stored study, keys such as `reordering` may also have turned TCP off.
 
 Checked scenarios are compared, so it does not matter how an axis is written. A cell keeps a value
 that the scenario or an axis has chosen.
@@ -44,8 +44,9 @@ def _list_uses_of_local_sets(scenario: Scenario) -> Iterator[object]:
         yield "recall"
 
 
+_TCP: Final = Follower(("network", "tcp"), False, lambda scenario: scenario.network.tcp)
+"""A stored study says `auto` although all its cells ran without TCP. A new one is refused."""
 _FOLLOWERS: Final = (
-    Follower(("network", "tcp"), False, lambda scenario: scenario.network.tcp),
     Follower(
         ("network", "uplink"),
         UNLIMITED,
@@ -60,12 +61,14 @@ _FOLLOWERS: Final = (
 )
 
 
-def find_misaligned(cells: Sequence[tuple[Document, Scenario]]) -> Iterator[Follower]:
+def find_misaligned(
+    cells: Sequence[tuple[Document, Scenario]], *, is_stored: bool
+) -> Iterator[Follower]:
     """Yield the defaults that are on in some cells, and off in others.
 
     A default stays on if those cells alone use it, as when `recall` is compared with `privacy`.
     """
-    for follower in _FOLLOWERS:
+    for follower in (_TCP, *_FOLLOWERS) if is_stored else _FOLLOWERS:
         uses: dict[bool, set[object]] = {}
         for document, scenario in cells:
             if follower.is_left_open(document):
