@@ -52,7 +52,7 @@ def chain_behind_d(protocol):
 def test_only_scp_catches_up_after_an_outage_in_rounds(protocol, trust, outage, tmp_path):
     keys = {"rounds": 3, "faults": [outage | {"from_round": 2, "until_round": 2}]}
     run = store_run(tmp_path / "lagging", **trust(protocol), **keys)
-    assert run.facts.verdicts["termination"].verdict != "held"
+    assert run.facts.verdicts["termination"].verdict == "violated"
     cured = store_run(tmp_path / "cured", **trust("scp"), **keys)
     assert cured.facts.verdicts["termination"].verdict == "held"
 
@@ -138,7 +138,7 @@ def test_a_dead_link_elsewhere_does_not_hide_a_short_timeout(tmp_path):
 
 
 def test_no_longer_timeout_is_advised_for_updates_that_were_lost(tmp_path):
-    network = {"loss": "60 %", "retransmit": "never"}
+    network = {"loss": "60 %", "tcp": False, "retransmit": "never"}
     run = store_run(tmp_path, network=network, training={"scheme": "fedavg", "baselines": "none"})
     assert any(account.late for account in run.facts.accounts.hospitals.values())
     assert not read_advice(" ".join(run.facts.warnings))

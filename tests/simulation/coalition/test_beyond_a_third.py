@@ -91,10 +91,21 @@ def test_equivocators_end_scp_within_minutes_for_one_of_two_reasons(attack):
         facts = attack("equivocate", 3, 5, seed=seed).facts
         assert facts.simulated_us < 300_000_000
         assert "only repeated" in facts.reason or "cannot be recorded" in facts.reason
+        is_proven = facts.status == "finished"  # ballots that go in circles prove nothing
+        assert facts.verdicts["termination"].verdict == ("violated" if is_proven else "undecided")
         statuses.add(facts.status)
         if len(statuses) == 2:
             break
     assert statuses == {"stalled", "finished"}
+
+
+def test_ballots_in_circles_are_a_halt_once_crashes_leave_no_quorum(attack):
+    results = (attack("equivocate", 3, 5, seed=seed) for seed in range(20))
+    cycling = next(result for result in results if result.status == "stalled")
+    crash = {"kind": "crash", "hospital": [3, 4], "at": "5 min"}
+    faults = [{"kind": "equivocate", "hospital": [3, 4, 5]}, crash]
+    facts = attack("equivocate", 3, 5, seed=cycling.facts.seed, faults=faults).facts
+    assert (facts.status, facts.verdicts["termination"].verdict) == ("stalled", "violated")
 
 
 def test_a_late_view_of_pbft_may_still_decide(attack):
@@ -143,7 +154,10 @@ def test_a_liar_and_a_crash_are_too_many_until_the_crash_ends(attack):
     lies, crash = {"kind": "equivocate", "hospital": 4}, {"kind": "crash", "hospital": 1}
     keys = {"protocol": "pbft", "network": IDEAL}  # whether the lies succeed depends on timing
     result = attack("crash", 2, 4, faults=[lies, crash], **keys)
-    assert result.facts.verdicts["termination"].verdict != "held"
+    assert (result.status, result.facts.verdicts["termination"].verdict) == (
+        "time-limit",
+        "undecided",
+    )
     cured = attack("crash", 2, 4, faults=[lies, crash | {"recover": "10 s"}], **keys)
     assert cured.facts.verdicts["termination"].verdict == "held"
 

@@ -86,7 +86,7 @@ def test_a_run_without_a_quorum_is_over_long_before_its_time_limit(
     found = run(tmp_path, text, protocol={"name": protocol}, faults=crashes)
     outcome = found.outcome
     stalls = text == LOSSY or protocol == "scp"  # which draws leaders for ever
-    assert found.verdicts["termination"] == ("undecided" if stalls else "violated")
+    assert found.verdicts["termination"] == "violated"
     if stalls:
         assert outcome.ending is Ending.STALLED
         assert outcome.reason.startswith("stalled: only retransmissions remained")

@@ -32,7 +32,8 @@ def learning_outcome(scenario):
 def test_a_blocking_set_stalls_the_run(play, count, setting):
     outcome = play(with_rejecting(count, setting))
     assert outcome.reason == BLOCKED
-    assert outcome.findings["termination"].status == "undecided"
+    is_any_correct = count < 5
+    assert outcome.findings["termination"].status == ("violated" if is_any_correct else "undecided")
 
 
 def test_every_round_is_played_first_and_vetoed_ends_are_no_rounds():

@@ -9,14 +9,13 @@ from tclearn.simulation.coalition import accounts
 from tclearn.simulation.coalition.evaluation import HeldOutScores
 from tclearn.simulation.coalition.learning.setup import privacy
 from tclearn.simulation.runs.stored import sentences
-from tclearn.simulation.runs.stored.sentences import Obstacle
 
-OBSTACLES = {
-    "stalled: Byzantine hospitals reject every proposal": Obstacle.VETO,
-    "stalled: the verdicts on every proposal are split": Obstacle.VETO,
-    "stalled: every proposal or its verdicts come too late": Obstacle.LATENESS,
-    "stalled: no leader proposes the end": None,
-    None: None,
+BLOCKADES = {
+    "stalled: Byzantine hospitals reject every proposal": True,
+    "stalled: the verdicts on every proposal are split": True,
+    "stalled: every proposal or its verdicts come too late": True,
+    "stalled: no leader proposes the end": False,
+    None: False,
 }
 SLOTS = {
     "3 of 4 rounds lost, up to 3 in a row; the limit of 1 was passed in slot 4": 4,
@@ -30,13 +29,13 @@ SLOTS = {
 }
 
 
-def test_a_stored_reason_gives_its_obstacle():
-    assert {reason: sentences.read_obstacle(reason) for reason in OBSTACLES} == OBSTACLES
+def test_a_stored_reason_tells_a_blockade():
+    assert {reason: sentences.names_blockade(reason) for reason in BLOCKADES} == BLOCKADES
 
 
 def test_the_reasons_of_this_version_are_among_the_stored_ones():
-    found = [OBSTACLES[reason] for reason in (accounts.BLOCKED, accounts.SPLIT, accounts.LATE)]
-    assert found == [Obstacle.VETO, Obstacle.VETO, Obstacle.LATENESS]
+    found = [BLOCKADES[reason] for reason in (accounts.BLOCKED, accounts.SPLIT, accounts.LATE)]
+    assert found == [True] * 3
 
 
 @pytest.mark.parametrize("reason", SLOTS)

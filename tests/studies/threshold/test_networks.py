@@ -113,7 +113,8 @@ def test_a_timeout_that_lets_no_proposal_through_ends_the_runs_and_the_search(
     shorten_halts(monkeypatch)
     settings = ["network={}", "rounds=1", "protocol.proposal_timeout=1 ms", "time_limit=20 s"]
     scenario = load(STAR, [*settings, "signature=Ed25519"])
-    assert full_outcome(scenario).reason == ALWAYS_LATE
+    outcome = full_outcome(scenario)
+    assert (outcome.reason, outcome.findings["termination"].status) == (ALWAYS_LATE, "undecided")
 
     with measuring.measure_tolerance(scenario, tmp_path, margin="3 %") as result:
         assert (result.weakest, result.scores, result.quorum_change) == (("reject",), None, None)

@@ -13,7 +13,7 @@ from tclearn.simulation.adversaries.fault_model import lying_hospitals, stopping
 from tclearn.simulation.engine.findings import WHOLE, Ending, Invariant, Status
 from tclearn.simulation.runs.reading.chain_facts import ChainFacts, read_chain_facts
 from tclearn.simulation.runs.reading.results import RunResult, find_chain
-from tclearn.simulation.runs.stored.sentences import read_obstacle
+from tclearn.simulation.runs.stored.sentences import names_blockade
 from tclearn.simulation.runs.summary import Summary
 
 from .own_audit import audit_if_needed
@@ -127,9 +127,9 @@ def _find_ledger_status(
         return LedgerStatus.UNKNOWN
     if termination == Status.HELD or has_left_behind:
         return LedgerStatus.COMPLETE
-    if read_obstacle(facts.reason) is not None:
+    if names_blockade(facts.reason):
         return LedgerStatus.BLOCKED
-    # SCP never stops trying, so its halt is a stall, and leaves termination undecided.
+    # A stall leaves termination undecided if SCP's ballots went in circles, and in older runs.
     if termination == Status.VIOLATED or facts.status == Ending.STALLED:
         return LedgerStatus.HALTED
     return LedgerStatus.UNFINISHED

@@ -81,6 +81,8 @@ class Checker:
         self.views: dict[int, int] = {}
         """By slot, the view or ballot of its first decision, counted from 1. A slot is missing if
         no honest instance had committed its value."""
+        self.is_out_of_slots = False
+        """Whether a host gave up because too many slots timed out. That proves no halt."""
         self._corrupted_slots: dict[str, list[_SlotRange]] = {}
         """By instance, the slots in which an adversary controlled it, in order."""
         self._waiting = set(required)
@@ -200,7 +202,7 @@ class Checker:
                 self._done()
 
     def findings(self, *, quiet: bool) -> Mapping[Property, InvariantFinding]:
-        """The status of every property at the end; `quiet` means that no events remained."""
+        """The status of every property at the end; `quiet` means that nothing new can happen."""
         findings = {
             checked_property: self._violations.get(
                 checked_property, InvariantFinding(Status.HELD, reason)
@@ -214,8 +216,8 @@ class Checker:
         if not self._waiting:
             return InvariantFinding(Status.HELD, "every correct hospital decided every slot")
         late = f"{min(self._waiting)} and {len(self._waiting) - 1} more did not decide"
-        if quiet:
-            return InvariantFinding(Status.VIOLATED, f"{late}, and no events remain")
+        if quiet and not self.is_out_of_slots:
+            return InvariantFinding(Status.VIOLATED, f"{late}, and nothing new can happen")
         return InvariantFinding(Status.UNDECIDED, f"{late} in time")
 
     def _statements(self, instance: str, slot: int) -> list[Statement]:

@@ -57,7 +57,10 @@ class RecordingPayload(TrialPayload):
         ]
         veto_count = sum(map(self._has_rejection, counted))
         limit = VETOES_PER_FOUNDER * len(trial.hospitals)
-        if veto_count >= limit or len(counted) - veto_count >= limit + LATE_SLOTS_MAX:
+        if veto_count >= limit:
+            return False
+        if len(counted) - veto_count >= limit + LATE_SLOTS_MAX:
+            self._shared.checker.is_out_of_slots = True
             return False
         if failed and all(isinstance(fault, Bias) for fault in trial.faults):
             # Such hospitals would reject the end again, whoever proposes it.

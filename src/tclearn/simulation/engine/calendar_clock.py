@@ -8,7 +8,7 @@ Source: R. Brown, Calendar queues, CACM 31(10), 1988.
 
 from collections.abc import Callable, Iterable
 from heapq import heappop, heappush
-from itertools import count
+from itertools import chain, count
 from operator import itemgetter
 from typing import Any
 
@@ -56,6 +56,12 @@ class CalendarClock:
         """Whether no event is scheduled."""
         return not self._heap and not self._soon
 
+    @property
+    def horizon_us(self) -> int:
+        """The time of the last scheduled event, apart from reminders. It reads every event."""
+        events = chain(self._heap, self._soon, *self._windows.values())
+        return max((event[0] for event in events if event[2] is not _remind), default=self.now_us)
+
     def call(
         self, delay_us: int, act: Callable[..., None], *values: Any, owner: Any = None
     ) -> None:
@@ -63,8 +69,8 @@ class CalendarClock:
         heappush(self._heap, (self.now_us + delay_us, next(self._sequence), act, values, owner))
 
     def remind(self, delay_us: int, act: Callable[[], None], owner: object) -> None:
-        """Call a function later."""
-        self.call(delay_us, act, owner=owner)
+        """Call a function later, without moving the horizon."""
+        self.call(delay_us, _remind, act, owner=owner)
 
     def cancel(self, owner: object) -> None:
         """Cancel the pending calls of an owner; they remain as events that do nothing."""
@@ -118,6 +124,11 @@ class CalendarClock:
             self._sorted_window = heappop(self._windows.numbers)
             self._soon += sorted(self._windows.pop(self._sorted_window), key=_TIME)
             self._soon.reverse()  # simultaneous deliveries were in the order of their numbers
+
+
+def _remind(act: Callable[[], None]) -> None:
+    """Mark a call as a reminder."""
+    act()
 
 
 def _do_nothing() -> None:

@@ -46,6 +46,10 @@ class Clock(Courier, Protocol):
     def quiet(self) -> bool:
         """Whether no event is scheduled."""
 
+    @property
+    def horizon_us(self) -> int:
+        """A time by which all scheduled events have happened, apart from reminders."""
+
     def remind(self, delay_us: int, act: Callable[[], None], owner: object) -> None:
         """Call a function later; unlike other events, the call does not count as activity."""
 

@@ -1,7 +1,6 @@
 """Decides whether a run failed, for rates, thresholds, theory and expectations alike.
 
-Without a quorum, PBFT falls silent and its termination is `violated`. SCP keeps trying until the
-time limit, so its termination is `undecided`. Both have halted.
+A proven stall violates termination, and the time limit leaves it `undecided`. Both count as a halt.
 """
 
 from collections.abc import Mapping

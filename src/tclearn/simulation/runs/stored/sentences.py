@@ -7,31 +7,20 @@ is read: it fails a test instead, until its own pattern is added here.
 
 import re
 from collections.abc import Iterable
-from enum import Enum, auto
 from typing import Final
 
-
-class Obstacle(Enum):
-    """Why no proposal passed any more, although blocks were still decided."""
-
-    VETO = auto()
-    """Too many hospitals rejected every proposal."""
-    LATENESS = auto()
-    """The timeouts were too short for any proposal."""
-
-
-_OBSTACLES: Final = {
-    "stalled: Byzantine hospitals reject every proposal": Obstacle.VETO,
-    "stalled: the verdicts on every proposal are split": Obstacle.VETO,
-    "stalled: every proposal or its verdicts come too late": Obstacle.LATENESS,
+_BLOCKADES: Final = {
+    "stalled: Byzantine hospitals reject every proposal",
+    "stalled: the verdicts on every proposal are split",
+    "stalled: every proposal or its verdicts come too late",
 }
 _SLOT: Final = re.compile(r"\b(?:height|slot|exceeded at block) (\d{1,9})\b")
 _FAILED_BASELINE: Final = re.compile(r"the baseline '([^']+)' failed, and is left out")
 
 
-def read_obstacle(reason: str | None) -> Obstacle | None:
-    """Read the `reason` of a summary; None if the run stopped for another one."""
-    return _OBSTACLES.get(reason or "")
+def names_blockade(reason: str | None) -> bool:
+    """Whether a summary's `reason` is that no proposal passed, although blocks were decided."""
+    return reason in _BLOCKADES
 
 
 def read_violation_slot(reason: str) -> int | None:
