@@ -61,6 +61,8 @@ class Task(ABC):
     """The name of each group of `strata`; by default they are numbered."""
     has_classes: bool = False
     """Whether each row has a class instead of targets, and a model has a logit for each class."""
+    takes_logits: bool = False
+    """Whether the task applies a softmax or a sigmoid to a model's outputs."""
     is_policy: bool = False
     """Whether a model chooses actions and learns from their outcome, instead of predicting."""
 

@@ -30,6 +30,7 @@ class MultiLabel(Task):
     name = "multi-label"
     scores = ("likelihood", "auroc")
     reported = "auroc"
+    takes_logits = True
     stratum_names = ("no label", "some label")
     meaning = "a logit for each label: its sigmoid is the probability"
 

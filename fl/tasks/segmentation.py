@@ -44,6 +44,7 @@ class Segmentation(Task):
     name = "segmentation"
     scores = ("likelihood", "dice")
     reported = "dice"
+    takes_logits = True
     stratum_names = ("empty", "labelled")
     meaning = "a logit for each label at each pixel or voxel; label 0 is the background"
 

@@ -35,6 +35,8 @@ class LocalRound:
     ) -> None:
         self.number = training.round_number
         """The round, from 1."""
+        self.rounds = training.round_count
+        """The number of rounds of the scenario."""
         self.learning_rate = training.learning_rate
         self.epochs = training.epochs
         self.batch_size = len(samples) if training.batch_size == ALL_ROWS else training.batch_size

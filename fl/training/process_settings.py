@@ -6,7 +6,6 @@ then restores the caller's. This module never loads torch itself, because most a
 
 import re
 import sys
-import threading
 import warnings
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
@@ -36,34 +35,30 @@ class _SavedSettings:
     """The caller's torch and BLAS settings, saved while calls into tclearn are running."""
 
     call_count: int = 0
-    """The number of running calls: they can nest, and those of threads can overlap."""
+    """The number of running calls: they can nest, but those of threads take turns."""
     has_saved_torch: bool = False
     undo: ExitStack = field(default_factory=ExitStack)
     """Restores the settings; the last call to end closes it."""
 
 
 _SAVED_SETTINGS: Final = _SavedSettings()
-_LOCK: Final = threading.RLock()
 
 
 @contextmanager
 def borrowed_settings() -> Iterator[None]:
     """Apply the command line's numerical settings, and restore the caller's afterwards."""
-    with _LOCK:
-        _SAVED_SETTINGS.call_count += 1
-        is_first = _SAVED_SETTINGS.call_count == 1
+    _SAVED_SETTINGS.call_count += 1
     try:
         pin_torch()
-        if is_first:
+        if _SAVED_SETTINGS.call_count == 1:
             _limit_blas()
         with _default_modes():
             yield
     finally:
-        with _LOCK:
-            _SAVED_SETTINGS.call_count -= 1
-            if not _SAVED_SETTINGS.call_count:
-                _SAVED_SETTINGS.has_saved_torch = False
-                _SAVED_SETTINGS.undo.close()
+        _SAVED_SETTINGS.call_count -= 1
+        if not _SAVED_SETTINGS.call_count:
+            _SAVED_SETTINGS.has_saved_torch = False
+            _SAVED_SETTINGS.undo.close()
 
 
 @contextmanager
@@ -83,11 +78,10 @@ def pin_torch() -> None:
         return
     import torch
 
-    with _LOCK:
-        # torch may be loaded in the middle of a call, so its settings are saved here, once.
-        if _SAVED_SETTINGS.call_count and not _SAVED_SETTINGS.has_saved_torch:
-            _SAVED_SETTINGS.has_saved_torch = True
-            _save_torch(_SAVED_SETTINGS.undo)
+    # torch may be loaded in the middle of a call, so its settings are saved here, once.
+    if _SAVED_SETTINGS.call_count and not _SAVED_SETTINGS.has_saved_torch:
+        _SAVED_SETTINGS.has_saved_torch = True
+        _save_torch(_SAVED_SETTINGS.undo)
     if torch.get_num_threads() != 1:  # asking is much cheaper than setting
         torch.set_num_threads(1)
     if torch.get_deterministic_debug_mode() != _DETERMINISTIC:

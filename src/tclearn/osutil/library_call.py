@@ -1,7 +1,9 @@
 """Runs a Python API call with a command's settings, and restores the caller's afterwards."""
 
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Final
 
 from tclearn import system
 from tclearn.config.inputs.pinning import pinned_inputs
@@ -11,6 +13,10 @@ from tclearn.fl.training.process_settings import borrowed_settings
 
 from .signals import write_stderr
 
+_TURN: Final = threading.RLock()
+"""Held by the thread whose call is running. All threads share the settings of torch, the start
+method of child processes, and the global generators that make custom code reproducible."""
+
 
 @contextmanager
 def library_call(*, allow_code: bool = False) -> Iterator[None]:
@@ -18,8 +24,11 @@ def library_call(*, allow_code: bool = False) -> Iterator[None]:
 
     These are the permission to run user code, the thread counts and deterministic training. If a
     file system lacks a feature, such as locks, a notice goes to standard error.
+
+    Calls in several threads take turns.
     """
     with (
+        _TURN,
         code_allowed(allow_code),
         pinned_inputs({}),
         seeded_for_code(0),

@@ -91,6 +91,16 @@ def test_a_resumed_run_counts_the_updates_of_all_its_rounds(selecting, tmp_path)
     assert tclearn.replay(cut).exit_status == 0
 
 
+def test_resuming_replaces_damaged_blobs(selecting, tmp_path):
+    cut = shutil.copytree(selecting / "cut", tmp_path / "cut")
+    for number, blob in enumerate(sorted((cut / "blobs").glob("sha256/*/*"))):
+        content = blob.read_bytes()
+        blob.unlink()
+        blob.write_bytes([content[: len(content) // 2], b"", content[::-1]][number % 3])
+    assert resume(cut).rounds.equals(tclearn.load_run(selecting / "whole").rounds)
+    assert tclearn.audit(cut).judgement == "VALID"
+
+
 def test_a_signal_while_blocks_are_repeated_changes_nothing(selecting, tmp_path):
     cut = shutil.copytree(selecting / "cut", tmp_path / "cut")
     files = read_files(cut)

@@ -2,7 +2,8 @@
 
 Only the command line or the caller of this package can grant it, never a file. It covers the code
 as first read, so editing a file during a run has no effect. Each grant executes the files anew,
-because they may load a checkpoint or keep a generator at their top.
+because they may load a checkpoint or keep a generator at their top. A grant also chooses how the
+code starts child processes, such as those of a `DataLoader`.
 """
 
 from collections.abc import Hashable, Iterator, Mapping
@@ -10,6 +11,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from types import MappingProxyType, ModuleType
 from typing import Final
+
+from tclearn import system
 
 _ALLOWED: Final[ContextVar[bool]] = ContextVar("tclearn-code-allowed", default=False)
 _READ: Final[ContextVar[dict[str, bytes] | None]] = ContextVar("tclearn-code-read", default=None)
@@ -53,11 +56,14 @@ def allow_code(allowed: bool, read: Mapping[str, bytes] = MappingProxyType({})) 
     _ALLOWED.set(allowed)
     _READ.set(dict(read))
     _RECEIVED.set(frozenset(read))
+    if allowed:
+        system.fork_children()
 
 
 @contextmanager
 def code_allowed(allowed: bool) -> Iterator[None]:
     """Grant the permission within a context."""
+    restore_start_method = system.fork_children() if allowed else None
     tokens = _ALLOWED.set(allowed), _READ.set({}), _EXECUTED.set({}), _RECEIVED.set(frozenset())
     try:
         yield
@@ -66,3 +72,5 @@ def code_allowed(allowed: bool) -> Iterator[None]:
         _READ.reset(tokens[1])
         _EXECUTED.reset(tokens[2])
         _RECEIVED.reset(tokens[3])
+        if restore_start_method is not None:
+            restore_start_method()

@@ -11,8 +11,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from tclearn import system
-
 from .permission import code_read
 from .plugin_siblings import PACKAGE_SUFFIX
 from .plugins import Plugin, module_name, read_content
@@ -30,18 +28,12 @@ user's module."""
 
 @contextmanager
 def importable_by_children(plugin: Plugin) -> Iterator[None]:
-    """Let processes that start meanwhile use a user's file and its siblings.
-
-    They are forked where that is possible, so they need not load torch, nor run the main script.
-    """
+    """Let processes that are spawned meanwhile use a user's file and its siblings."""
     name = module_name(plugin.file, read_content(Path(plugin.file)))
     loader = _LOADER.format(
         sources=code_read(), reference=f"{plugin.file}:{plugin.name}", repeatable=plugin.repeatable
     )
-    with (
-        system.forking_children(),
-        TemporaryDirectory(prefix="tclearn-", ignore_cleanup_errors=True) as folder,
-    ):
+    with TemporaryDirectory(prefix="tclearn-", ignore_cleanup_errors=True) as folder:
         for module in (name, name + PACKAGE_SUFFIX):
             Path(folder, f"{module}.py").write_text(loader, encoding="utf-8")
         sys.path.append(folder)  # which multiprocessing hands to each new process

@@ -23,10 +23,11 @@ from tclearn import system
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.ledger.audit.continuations import read_payloads
 from tclearn.ledger.audit.summary import SUMMARY_FILE
-from tclearn.ledger.errors import LedgerError, StoreError, Violation
+from tclearn.ledger.errors import BlobError, LedgerError, StoreError, Violation
 from tclearn.ledger.evidence.verify import Evidence
 from tclearn.ledger.format.block import Block, decode_block
 from tclearn.ledger.format.checkpoint import NOTE_SIZE_MAX, Note, parse_note
+from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.durability import read_regular, without_leftover
 from tclearn.ledger.storage.folder_names import replica_name
 from tclearn.ledger.storage.segments import (
@@ -187,7 +188,7 @@ class ResumedDirectory(RunDirectory):
 
 
 class _AttemptBlobs(RunBlobs):
-    """Notes the blobs that an attempt adds, and postpones its removals."""
+    """Notes the blobs that an attempt adds, replaces damaged ones, and postpones its removals."""
 
     def __init__(self, run: ResumedDirectory, added: set[Digest]) -> None:
         super().__init__(run)
@@ -195,11 +196,16 @@ class _AttemptBlobs(RunBlobs):
         self._added = added
 
     def put(self, content: bytes) -> Digest:
+        name = sha256(content)
         if not self._resumed.has_caught_up:
-            name = sha256(content)
             self._resumed.postpone(name, lambda: None)  # this cancels a removal
             if self.is_missing(name):
                 self._added.add(name)
+        if not self.locked:
+            try:
+                self.get(name)
+            except BlobError:  # it is missing, or damaged, as by a copy that broke off
+                BlobStore.forget(self, name)
         return super().put(content)
 
     def forget(self, name: Digest) -> None:
