@@ -7,6 +7,7 @@ Each term of a visit is one ciphertext, with its value in the slot of that visit
 all visits add up, and one product per term scores them all without rotations.
 """
 
+import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -65,6 +66,9 @@ class ModelColumn:
     dates: DateOrder | None = None
     pools: bool = False
     """Whether the model has a feature for all categories that it does not name."""
+    bounds: tuple[str, str] | None = None
+    """The least and the greatest number that the model does not clip, as text, because the files
+    have no floats. None if it clips nothing, and in files up to release 0.15."""
 
     @property
     def is_categorical(self) -> bool:
@@ -80,9 +84,17 @@ class ModelColumn:
         """Whether a cell that a visit holds as a number means "missing" to the model."""
         return bool(cell) and not self.is_categorical and cell in self.rule.gaps
 
+    def is_clipped(self, cell: str) -> bool:
+        """Whether the model would clip a cell's number, which a weighted sum cannot do."""
+        with suppress(ValueError):  # a missing value or a category
+            low, high = map(float, self.bounds or ("-inf", "inf"))
+            return not low <= float(cell) <= high
+        return False
+
 
 def model_columns(preprocessing: Mapping[str, Any]) -> tuple[ModelColumn, ...]:
     """Return the columns of a preprocessing as in `fl.models.pipeline`."""
+    bounds = _find_bounds(preprocessing)
     return tuple(
         ModelColumn(
             name=column["name"],
@@ -92,9 +104,25 @@ def model_columns(preprocessing: Mapping[str, Any]) -> tuple[ModelColumn, ...]:
             unit=column.get("unit"),
             dates=column.get("dates"),
             pools="other" in column,
+            bounds=bounds.get(index),
         )
-        for column in preprocessing["columns"]
+        for index, column in enumerate(preprocessing["columns"])
     )
+
+
+def _find_bounds(preprocessing: Mapping[str, Any]) -> dict[int, tuple[str, str]]:
+    """The `bounds` of each numeric column, by its position."""
+    clip, bounds = preprocessing["clip"], {}
+    for feature in preprocessing["features"]:
+        if clip is not None and not _is_flag(feature):
+            mean, reach = feature.get("mean", 0.0), clip * feature.get("deviation", 1.0)
+            unit = preprocessing["divide_by"]
+            bounds[feature["column"]] = str(unit * (mean - reach)), str(unit * (mean + reach))
+    return bounds
+
+
+def _is_flag(feature: Mapping[str, Any]) -> bool:
+    return not feature.keys().isdisjoint(("is_other", "equals", "is_missing"))
 
 
 def respell_categories(visit: Ciphertexts, columns: Sequence[ModelColumn]) -> Ciphertexts:
@@ -117,13 +145,18 @@ def fold_weights(
 ) -> dict[Term, float]:
     """Return the weight of each term, for a linear score of features as in `fl.models.pipeline`.
 
-    The clipping of extreme features is not linear, and is left out.
+    A flag has two values, so it is clipped exactly. The clipping of a number is not linear, so the
+    score is the model's only within the `bounds` of each column.
     """
+    clip = preprocessing["clip"] or math.inf
     folded = defaultdict(float, {ONE: bias})
     for weight, feature in zip(weights, preprocessing["features"], strict=True):
         column = preprocessing["columns"][feature["column"]]
         name, mean = column["name"], feature.get("mean", 0.0)
-        slope = weight / feature.get("deviation", 1.0)
+        at_zero, at_one = (np.array([0, 1]) - mean) / feature.get("deviation", 1.0)
+        if _is_flag(feature):
+            at_zero, at_one = np.clip([at_zero, at_one], -clip, clip)
+        slope = weight * float(at_one - at_zero)
         if "is_other" in feature:  # present, and equal to no named category
             folded[Term("present", name)] += slope
             for category in column["categories"]:
@@ -138,7 +171,7 @@ def fold_weights(
         else:
             folded[Term("value", name)] += slope / preprocessing["divide_by"]
             if_missing = feature.get("impute", mean)
-        folded[ONE] += slope * (if_missing - mean)
+        folded[ONE] += weight * float(at_zero) + slope * if_missing
         folded[Term("present", name)] -= slope * if_missing
     return dict(folded)
 

@@ -4,8 +4,9 @@ Detection subtracts the original, which the sender keeps. Rows are matched by th
 order and number. Cells keep their precision: if a change is smaller than the last digit, a share of
 the cells moves by one digit.
 
-By default, measurements are shifted by 0.05 standard deviations. Columns with fewer than 20
-distinct numbers stay unchanged, and so do codes such as 999.
+A measurement is shifted by 5 % of its column's spread or of its own size, whichever is less, and
+never by more than 15 % of its size after rounding. Columns with fewer than 20 distinct numbers stay
+unchanged, and so do codes such as 999.
 """
 
 from collections.abc import Iterator, Sequence
@@ -19,10 +20,14 @@ from ..errors import DataError
 from .signs import Floats, Match, match, signs
 
 STRENGTH: Final = 0.05
-"""The change of a cell, in standard deviations of its column."""
+"""The change of a cell, as a share of its column's spread or of its own size."""
 VALUES_MIN: Final = 20
 """A column with fewer distinct values is not a measurement, and is not changed."""
 
+_DIGIT_MAX: Final = 0.1
+"""A cell is not changed if a step of its last digit exceeds this share of its size."""
+_QUARTILE_DEVIATIONS: Final = 1.349
+"""The interquartile range of a normal distribution, in standard deviations."""
 _NEAR: Final = 0.5
 """How far a cell may lie from that of the row with the same id, in standard deviations."""
 _NEAR_SHARE_MIN: Final = 0.95
@@ -59,11 +64,13 @@ def mark_table(values: Floats, digits: NDArray[np.int64], key: bytes, destinatio
     """
     is_marked = measured_columns(values)
     secret_signs = signs(key, _PURPOSE, destination, values.size).reshape(values.shape)
-    moved = secret_signs * STRENGTH * _scale(values)
+    moved = secret_signs * STRENGTH * np.minimum(_spread(values), np.abs(values))
     unit = 10.0**-digits
     dither = np.random.default_rng(list(key + destination.encode())).random(values.shape)
     rounded = np.floor((values + moved) / unit + dither) * unit
-    return np.where(is_marked, np.round(rounded, 12), values)
+    return np.where(
+        is_marked & (unit <= _DIGIT_MAX * np.abs(values)), np.round(rounded, 12), values
+    )
 
 
 def trace_table(
@@ -83,7 +90,25 @@ def trace_table(
     is_marked = measured_columns(original) & np.isfinite(suspect).any(0)
     if not is_marked.any() or not len(suspect):
         raise DataError("the suspect table has none of the measurements of the original")
-    scale = _scale(original)
+    # Up to release 0.15, cells were shifted by standard deviations, even in a long tail.
+    readings = [
+        _read_changes(original, suspect, is_marked, scale)
+        for scale in (_spread(original), _scale(original))
+    ]
+    searched = len(destinations) * len(readings)
+    return tuple(
+        min(
+            (match(name, changes, key, _PURPOSE, searched) for changes in readings),
+            key=lambda found: (found.p_value, -found.deviations),
+        )
+        for name in destinations
+    )
+
+
+def _read_changes(
+    original: Floats, suspect: Floats, is_marked: NDArray[np.bool_], scale: Floats
+) -> Floats:
+    """Match the rows, and return the change of each original cell on a scale, float64[n * d]."""
     original_scaled, suspect_scaled = (
         np.nan_to_num((table / scale)[:, is_marked]) for table in (original, suspect)
     )
@@ -94,10 +119,9 @@ def trace_table(
         if is_near.sum() >= _NEAR_SHARE_MIN * len(suspect):
             rows[found[is_near]] = own[is_near]
     differences = np.zeros(original.shape)
-    differences[np.ix_(rows, is_marked)] = 0
-    np.add.at(differences, rows, np.nan_to_num((suspect - original[rows]) / scale) * is_marked)
-    values = np.clip(differences, -STRENGTH, STRENGTH).ravel()
-    return tuple(match(name, values, key, _PURPOSE, len(destinations)) for name in destinations)
+    changes = (suspect - original[rows]) / scale
+    np.add.at(differences, rows, np.nan_to_num(changes) * is_marked)
+    return np.clip(differences, -STRENGTH, STRENGTH).ravel()
 
 
 def _match_ids(original: Floats, suspect: Floats) -> Iterator[tuple[Rows, Rows]]:
@@ -106,6 +130,19 @@ def _match_ids(original: Floats, suspect: Floats) -> Iterator[tuple[Rows, Rows]]
         if (ids == np.floor(ids)).all() and len(np.unique(ids)) == len(ids):
             _, found, own = np.intersect1d(leaked, ids, return_indices=True)
             yield found, own
+
+
+def _spread(values: Floats) -> Floats:
+    """The standard deviation of each column, or less if a long tail or an outlier inflates it."""
+    spreads = _scale(values)
+    for index, column in enumerate(values.T):
+        present = column[np.isfinite(column)]
+        # If most cells are equal, as zeros or a limit of detection, the distinct values decide.
+        for numbers in (present, np.unique(present)):
+            if len(numbers) and (width := np.ptp(np.quantile(numbers, [0.25, 0.75]))):
+                spreads[index] = min(spreads[index], width / _QUARTILE_DEVIATIONS)
+                break
+    return spreads
 
 
 def _scale(values: Floats) -> Floats:

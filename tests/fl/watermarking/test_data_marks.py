@@ -23,7 +23,7 @@ from tclearn.fl.watermarking.signatures import (
     sign_rows,
     verify_and_restore,
 )
-from tclearn.fl.watermarking.signs import significant_matches
+from tclearn.fl.watermarking.signs import significant_matches, signs
 from tclearn.fl.watermarking.tables import mark_table, trace_table
 from tests.support.learning import smooth
 from tests.support.places import SHARED, needs
@@ -170,3 +170,28 @@ def test_a_model_shows_what_marked_images_it_learned() -> None:
         assert significant_matches(trace_training(spec, model, images, KEY, NAMES)) == expected
     with pytest.raises(DataError, match="2 classes and 1024 pixels, found 2 classes and 256"):
         trace_training(spec, model, smooth(3), KEY, NAMES)
+
+
+def long_tailed_table():
+    """Troponin with a tenth of high values, and sodium with one typing error."""
+    rng = np.random.default_rng(4)
+    is_high = rng.random(600) < 0.1
+    troponin = np.where(is_high, rng.lognormal(1, 1.2, 600), rng.lognormal(-4.5, 0.5, 600))
+    table = np.stack([troponin.round(3), *rng.normal([140, 80], [3, 10], (600, 2)).round(1).T], 1)
+    table[0, 1] = 14000
+    return table
+
+
+def test_a_long_tail_or_an_outlier_does_not_enlarge_the_changes_of_other_cells() -> None:
+    table = long_tailed_table()
+    marked = mark_table(table, np.array([3, 1, 1]), KEY, NAMES[0])
+    assert (np.abs(marked - table) <= 0.15 * table).all()
+    assert np.abs(marked - table)[:, 1].max() < 0.3
+    assert significant_matches(trace_table(table, marked, KEY, NAMES)) == NAMES[:1]
+
+
+def test_a_copy_whose_cells_were_shifted_by_standard_deviations_is_still_traced() -> None:
+    for table in (breast_cancer().measurements[:100], long_tailed_table()[1:200]):
+        secret = signs(KEY, "table-mark", NAMES[1], table.size).reshape(table.shape)
+        as_in_0_15 = table + secret * 0.05 * table.std(0)
+        assert significant_matches(trace_table(table, as_in_0_15, KEY, NAMES)) == NAMES[1:2]

@@ -96,10 +96,10 @@ class ResultFile:
     """For each visit, the model's columns that it does not have."""
     scores: bytes
     columns: tuple[ModelColumn, ...] = ()
-    """The model's numeric columns that have codes for a missing value."""
+    """The model's numeric columns that have bounds, or codes for a missing value."""
     cells: tuple[bytes, ...] = ()
-    """The encrypted cells of each `VisitFile`, if `columns` is not empty: only the owner can search
-    them for the codes."""
+    """The encrypted cells of each `VisitFile`, if `columns` is not empty: only the owner can check
+    them against these columns."""
     cut_off_ppm: int | None = None
     """The cut-off of the `ModelFile`."""
 

@@ -97,20 +97,24 @@ class VaultOwner:
             for visit in vault.visits()
         ]
 
-    def misread_columns(self, result: ResultFile) -> dict[int, list[str]]:
-        """Return, by visit, the columns whose stored number is the model's code for "missing"."""
+    def explain_misread(self, result: ResultFile) -> dict[int, str]:
+        """Return, by visit, why its score is not the one that the model gives in plaintext."""
         self._check(result.owner, "this result")
-        misread = {}
+        reasons = {}
         for number, sealed in enumerate(result.cells, 1):
-            cells = self._open_cells(sealed, number, "this result")
-            coded = (
-                column
-                for column in result.columns
-                if column.is_missing_code(cells.get(column.name, ""))
-            )
-            if names := [column.name for column in coded]:
-                misread[number] = names
-        return misread
+            stored = self._open_cells(sealed, number, "this result")
+            cells = [(column, stored.get(column.name, "")) for column in result.columns]
+            if names := [column.name for column, cell in cells if column.is_missing_code(cell)]:
+                reasons[number] = (
+                    f"the model reads its number in {', '.join(names)} as a missing value. "
+                    "Add the visit again with --model."
+                )
+            elif names := [column.name for column, cell in cells if column.is_clipped(cell)]:
+                reasons[number] = (
+                    f"its number in {', '.join(names)} is far from those of the training patients. "
+                    "The model would limit it, which is impossible under encryption."
+                )
+        return reasons
 
     def _open_cells(self, sealed: bytes, number: int, where: str) -> dict[str, str]:
         try:

@@ -57,7 +57,7 @@ class Vault:
         coded = tuple(
             column
             for column in model.columns
-            if column.rule.gaps.numbers and not column.is_categorical
+            if (column.bounds or column.rule.gaps.numbers) and not column.is_categorical
         )
 
         def visit_terms() -> Iterator[Ciphertexts]:
