@@ -186,12 +186,8 @@ def open_result(
     from tclearn.simulation.screening.vault.owner import VaultOwner
 
     result, owner = read(ResultFile, file), VaultOwner(key)
-    misread = owner.misread_columns(result)
-    withheld = [
-        f"Visit {n} has no score: the model reads its number in {', '.join(names)} as a missing "
-        "value. Add the visit again with --model."
-        for n, names in misread.items()
-    ]
+    misread = owner.explain_misread(result)
+    withheld = [f"Visit {n} has no score: {reason}" for n, reason in misread.items()]
     if len(misread) == len(result.absent) > 0:
         raise VaultError(withheld[0])
     rows, visits = [], []
@@ -234,7 +230,7 @@ def volunteer(
 ) -> Output:
     """Owner: release agreed columns for training, pseudonymised."""
     from tclearn.fl.readers.text import normalise_text
-    from tclearn.osutil.files import write_new
+    from tclearn.osutil.files import write_patient_file
     from tclearn.simulation.screening.vault import volunteering
     from tclearn.simulation.screening.vault.owner import VaultOwner
     from tclearn.simulation.screening.vault.store import Vault
@@ -250,7 +246,8 @@ def volunteer(
     )
     if join is not None:
         rows = volunteering.join_cohort(join, rows)
-    write_new({out: volunteering.as_csv(rows)}, parents=True)
+    out.parent.mkdir(parents=True, exist_ok=True)
+    write_patient_file(out, volunteering.as_csv(rows))
     return _facts(
         {
             "table": out,

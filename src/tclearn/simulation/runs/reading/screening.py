@@ -17,7 +17,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
-from tclearn.osutil.files import write_new
+from tclearn.osutil.files import write_patient_file
 
 from ...screening.people import joined_table, read_cohort, split_screening_cohort
 from ...screening.result import Screening
@@ -76,7 +76,7 @@ def train_and_screen(
     extra_results: dict[str, Any] = {}
     if joined is not None:
         agreed = people.rows[stream(seed, "joined").random(len(people.rows)) < AGREE]
-        write_new({joined: joined_table(dataset, agreed)}, "--join")
+        write_patient_file(joined, joined_table(dataset, agreed), "--join")
         extra_results["joined"] = len(agreed)
     screening = screen_cohort(
         spec, weights, volunteers.features[:], patients, seed, advance, dataset.class_names
