@@ -2,24 +2,28 @@
 
 Witnesses cosign a log without checking its content. The seal is therefore verified too, against a
 genesis that the reader trusts. Rules that depend on earlier records are not checked: the proposer's
-turn, and whether the chain allows the record there.
+turn, and whether the chain allows the record there. An anchor has roots but no keys, so it
+shows only that the record was in the anchored log.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.merkle import leaf_hash
 
 from ..codes import Code
 from ..errors import Violation
 from ..format.block import Block, decode_block
 from ..format.checkpoint import Checkpoint, log_origin
 from ..format.genesis import Genesis
+from ..format.note_fields import quote_untrusted
 from ..seal_verification import build_seal_context, check_genesis, check_seal, signature_count
 from ..signatures import check_all
 from ..state import ChainState
+from ..transparency.anchor import Anchor
 from ..transparency.policy import Policy
-from ..transparency.proofs import LogProofFile, verify_proof
+from ..transparency.proofs import LogProofError, LogProofFile, check_inclusion, verify_proof
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,9 +36,9 @@ class ProvenRecord:
     owner: NodeId
     """The owner of the log that contains the block."""
     checkpoint: Checkpoint
-    """The cosigned checkpoint of the log that contains the block."""
-    signature_count: int
-    """The number of signatures in the block's seal, all of which are valid."""
+    """The cosigned or anchored checkpoint of the log that contains the block."""
+    signature_count: int | None
+    """The number of signatures in the block's seal, all valid; None if none was verified."""
 
 
 def check_record(
@@ -51,18 +55,49 @@ def check_record(
         CheckpointError: The block is not in the log, or the checkpoint has too few signatures.
         Violation: It is not a block of the chain, or its commit certificate is invalid.
     """
+    record = _read_record(payload, proof, trusted.chain_id)
+    verify_proof(proof, payload, log_origin(trusted.chain_id, record.owner), policy)
+    _check_seal(record.block, record.core_hash, trusted, record.owner)
+    return replace(record, signature_count=signature_count(record.block))
+
+
+def check_anchored_record(payload: bytes, proof: LogProofFile, anchor: Anchor) -> ProvenRecord:
+    """Check that a block is in a log whose size and root an anchor holds.
+
+    Raises:
+        CheckpointError: The anchor has no such log, or the block is not in it.
+        Violation: It is not a block of the anchor's chain.
+    """
+    record = _read_record(payload, proof, anchor.chain_id)
+    anchored = [
+        Checkpoint(log.note.checkpoint.origin, log.size, log.root)
+        for log in anchor.replicas
+        if log.note.checkpoint.origin == record.checkpoint.origin
+    ]
+    if not anchored:
+        raise LogProofError("a log that the anchor lists", quote_untrusted(record.owner))
+    if all(checkpoint.size != record.checkpoint.size for checkpoint in anchored):
+        raise LogProofError(
+            f"a proof for the {anchored[0].size} blocks that the anchor covers",
+            f"one for {record.checkpoint.size}; ask for one from 'ledger prove --anchor'",
+        )
+    if record.checkpoint not in anchored:
+        raise LogProofError(f"the root {anchored[0].root.hex()}", record.checkpoint.root.hex())
+    check_inclusion(proof, leaf_hash(payload))
+    return record
+
+
+def _read_record(payload: bytes, proof: LogProofFile, trusted_id: Digest) -> ProvenRecord:
+    """What a record and its proof claim, if they agree on the height, and name this chain."""
     block, value = decode_block(payload)
-    checkpoint = proof.note.checkpoint
-    height = block.core.height
-    owner = NodeId(checkpoint.origin.rpartition("/")[2])
+    checkpoint, height = proof.note.checkpoint, block.core.height
     chain_id = block.core.chain if height else value
-    if chain_id != trusted.chain_id:
-        raise Violation(Code.BAD_CHAIN, f"the chain {trusted.chain_id.hex()}", chain_id.hex())
-    verify_proof(proof, payload, log_origin(chain_id, owner), policy)
+    if chain_id != trusted_id:
+        raise Violation(Code.BAD_CHAIN, f"the chain {trusted_id.hex()}", chain_id.hex())
     if proof.index != height:
         raise Violation(Code.BAD_HEIGHT, f"index {height}", str(proof.index))
-    _check_seal(block, value, trusted, owner)
-    return ProvenRecord(block, value, owner, checkpoint, signature_count(block))
+    owner = NodeId(checkpoint.origin.rpartition("/")[2])
+    return ProvenRecord(block, value, owner, checkpoint, None)
 
 
 def _check_seal(block: Block, value: Digest, trusted: ChainState, owner: NodeId) -> None:

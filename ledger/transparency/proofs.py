@@ -142,7 +142,7 @@ def proof_file(included: InclusionProof, note: Note, extra: bytes = b"") -> LogP
     file = LogProofFile(included.height, included.proof, note, extra)
     if note.checkpoint.size != included.size:
         raise LogProofError(f"a checkpoint of size {included.size}", str(note.checkpoint.size))
-    _check_inclusion(file, included.leaf)
+    check_inclusion(file, included.leaf)
     return file
 
 
@@ -164,7 +164,7 @@ def verify_proof(file: LogProofFile, payload: bytes, origin: str, policy: Policy
             f"a checkpoint of {origin}", f"one of {quote_untrusted(checkpoint.origin)}"
         )
     check_policy(policy, checkpoint, file.note.cosignatures)
-    _check_inclusion(file, leaf_hash(payload))
+    check_inclusion(file, leaf_hash(payload))
 
 
 def format_proof(file: LogProofFile) -> bytes:
@@ -212,7 +212,12 @@ def _leaves(directory: Path) -> Iterator[Digest]:
             yield leaf_hash(record.payload)
 
 
-def _check_inclusion(file: LogProofFile, leaf: Digest) -> None:
+def check_inclusion(file: LogProofFile, leaf: Digest) -> None:
+    """Check that a proof leads from a leaf to the root that it states; signatures are not read.
+
+    Raises:
+        LogProofError: It does not.
+    """
     checkpoint = file.note.checkpoint
     try:
         verify_inclusion(leaf, file.index, checkpoint.size, file.proof, checkpoint.root)

@@ -5,11 +5,15 @@ import hashlib
 import io
 import json
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from tclearn.crypto import merkle
+from tclearn.ledger.format.checkpoint import format_note, parse_note
 from tclearn.ledger.storage.segments import segment_path
+from tclearn.ledger.transparency.proofs import leaf_hashes
 from tests.support.program import called, one_object, tclearn
 
 SMALL = (
@@ -390,3 +394,39 @@ def test_an_audit_of_damage_explains_a_twin_only_if_that_is_damaged(twins, tmp_p
     text = " ".join(tclearn("audit", copy).stdout.split())
     assert "damaged or altered" in text
     assert ("kept a second replica" in text) == (replica == "*.twin")
+
+
+def test_an_anchor_proves_a_block_of_its_own_log_and_nothing_else(run, twins, tmp_path):
+    def verify(anchor, *more, name="p"):
+        (tmp_path / "anchor.json").write_text(json.dumps(anchor))
+        words = ("ledger", "verify-proof", f"{name}.proof", f"{name}.record", "--json", *more)
+        return tclearn(*words, "--anchor", "anchor.json", cwd=tmp_path)
+
+    def prove(source, height, name, *more):
+        words = ("ledger", "prove", source, height, "--replica", "hospital-1", *more)
+        return tclearn(*words, "--out", f"{name}.proof", cwd=tmp_path).returncode
+
+    kept, foreign = (json.loads(Path(f"{each}.anchor.json").read_text()) for each in (run, twins))
+    assert prove(run, "2", "p") == prove(run, "0", "genesis") == 0
+    proven = one_object(verify(kept).stdout)
+    assert (proven["verdict"], proven["height"], proven["signatures"]) == ("proven", 2, 0)
+    assert verify(kept, name="genesis").returncode == 0
+    assert verify(kept, "--genesis", genesis(run)).returncode == 2
+
+    own, *others = kept["replicas"]
+    assert verify(foreign).returncode == 1
+    for replicas in (others, [own | {"root": "00" * 32}], [own | {"size": 3}]):
+        assert verify(kept | {"replicas": replicas}).returncode == 1
+    record = tmp_path / "p.record"
+    record.write_bytes(record.read_bytes()[:-1] + bytes([record.read_bytes()[-1] ^ 1]))
+    assert verify(kept).returncode == 1
+
+    # An anchor from the time when the log had two blocks.
+    root = merkle.merkle_root(leaf_hashes(run / "ledger/hospital-1", 2))
+    note = parse_note(own["note"].encode())
+    note = replace(note, checkpoint=replace(note.checkpoint, size=2, root=root))
+    early = own | {"size": 2, "root": root.hex(), "note": format_note(note).decode()}
+    assert verify(kept | {"replicas": [early]}, name="genesis").returncode == 1
+    assert prove(run, "2", "later", "--anchor", "anchor.json") == 2
+    assert prove(run, "1", "early", "--anchor", "anchor.json") == 0
+    assert verify(kept | {"replicas": [early]}, name="early").returncode == 0

@@ -1,6 +1,7 @@
 """``tclearn ledger``: inspect a replica, export it, prove that a block is in it."""
 
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import Annotated
 
@@ -13,7 +14,6 @@ from tclearn.formatting.shell import quote_word
 from ..archives import MAY_BE_PACKED
 from ..bar import progress_bar
 from ..command import command, group
-from ..options import GenesisOption
 
 commands = group(
     "Inspect or export a replica of the ledger, and prove that a block is in it.",
@@ -211,15 +211,28 @@ def prove(
     height: Annotated[int, typer.Argument(min=0, help="The height of the block.")],
     replica: ReplicaOption = None,
     out: Annotated[Path | None, typer.Option(help="The output file.")] = None,
+    anchor: Annotated[
+        Path | None,
+        typer.Option(metavar="FILE", help="The reader's anchor, if the ledger has grown since."),
+    ] = None,
 ) -> Output:
     """Write a block and the proof of its inclusion in a replica's log."""
     from tclearn.ledger.errors import StoreError
+    from tclearn.ledger.storage.folder_names import unescape
+    from tclearn.ledger.transparency.anchor import parse_anchor
     from tclearn.ledger.transparency.proofs import format_proof, proof_file, prove_inclusion
-    from tclearn.osutil.files import write_new
+    from tclearn.osutil.files import parse_input, write_new
     from tclearn.simulation.runs.reading.history import covering_checkpoint, entry_at
 
     folder = _open_replica(directory, replica)
-    note = covering_checkpoint(folder, height)
+    if anchor is None:
+        note = covering_checkpoint(folder, height)
+    else:
+        logs = {log.replica: log for log in parse_input(parse_anchor, anchor).replicas}
+        log = logs.get(unescape(folder.name))
+        if log is None or log.size <= height:
+            raise StoreError(f"{anchor} does not cover height {height} of {folder.name}")
+        note = log.note
     payload = entry_at(folder, height).record.payload
     included = prove_inclusion(folder, height, note.checkpoint.size)
     path = out or Path(f"{folder.name}-{height}.tlog-proof")
@@ -240,7 +253,7 @@ def prove(
     facts = [
         ("proof", f"{proof_word}: {len(included.proof)} hashes, {signers} cosignatures"),
         ("record", f"{record_word}: {len(payload)} bytes"),
-        ("check", f"tclearn ledger verify-proof {proof_word} {record_word} --genesis SEGMENT"),
+        ("check", f"tclearn ledger verify-proof {proof_word} {record_word} --anchor FILE"),
     ]
     return Output([Facts(facts)], data)
 
@@ -256,35 +269,45 @@ def policy(directory: LedgerArgument, replica: ReplicaOption = None) -> Output:
     return Output([Verbatim(format_policy(default_policy(trusted)).decode())])
 
 
-@command(commands, "ledger verify-proof P.tlog-proof P.record --genesis SEGMENT")
+@command(commands, "ledger verify-proof P.tlog-proof P.record --anchor first.anchor.json")
 def verify_proof(
     proof: Annotated[Path, typer.Argument(metavar="PROOF", help="The proof.")],
     record: Annotated[Path, typer.Argument(metavar="RECORD", help="The block's file.")],
-    genesis: GenesisOption,
+    anchor: Annotated[
+        Path | None, typer.Option(metavar="FILE", help="An anchor that you have kept.")
+    ] = None,
+    genesis: Annotated[
+        Path | None,
+        typer.Option(help="A trusted replica or its first .seg file, to verify signatures."),
+        MAY_BE_PACKED,
+    ] = None,
     policy: Annotated[
         Path | None,
         typer.Option(help="A witness policy; by default more than two thirds of the witnesses."),
     ] = None,
 ) -> Output:
-    """Verify an inclusion proof against its cosigned checkpoint, without the ledger."""
-    from tclearn.ledger.audit.inclusion import check_record
+    """Verify an inclusion proof against an anchor or a trusted replica."""
+    from tclearn.ledger.audit.inclusion import check_anchored_record, check_record
     from tclearn.ledger.errors import Violation
     from tclearn.ledger.evidence.reading import read_trusted_chain
     from tclearn.ledger.format.note_fields import CheckpointError
+    from tclearn.ledger.transparency.anchor import parse_anchor
     from tclearn.ledger.transparency.policy import default_policy, parse_policy
     from tclearn.ledger.transparency.proofs import parse_proof
     from tclearn.osutil.files import parse_input, read_input, read_text_input
     from tclearn.reports.console.ledger import inclusion_output
 
-    trusted = read_trusted_chain(genesis)
-    witness_policy = (
-        default_policy(trusted) if policy is None else parse_input(parse_policy, policy)
-    )
+    if anchor is not None and genesis is None and policy is None:
+        check = partial(check_anchored_record, anchor=parse_input(parse_anchor, anchor))
+    elif genesis is not None and anchor is None:
+        trusted = read_trusted_chain(genesis)
+        witnesses = default_policy(trusted) if policy is None else parse_input(parse_policy, policy)
+        check = partial(check_record, trusted=trusted, policy=witnesses)
+    else:
+        raise typer.BadParameter("give either --anchor, or --genesis and perhaps --policy")
     payload, encoded = read_input(record), read_text_input(proof)
     try:
-        return inclusion_output(
-            check_record(payload, parse_proof(encoded), trusted, witness_policy)
-        )
+        return inclusion_output(check(payload, parse_proof(encoded)))
     except (CheckpointError, Violation) as error:
         data = {"verdict": "not proven", "reason": str(error)}
         return Output([(bad("not proven"), f": {error}")], data, ExitStatus.FAILED)

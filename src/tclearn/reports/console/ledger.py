@@ -358,11 +358,19 @@ def inclusion_output(proven: ProvenRecord) -> Output:
         f": the {core.type} block at height {core.height}, hash {proven.core_hash.hex()}, is "
         f"in the log of {proven.owner}"
     )
-    checked = (
-        f"checked: the cosignatures of that log at {proven.checkpoint.size} blocks, and the "
-        f"{proven.signature_count} signatures of the block against the keys and quorum sets of "
-        "that chain"
-    )
+    size = proven.checkpoint.size
+    if proven.signature_count is None:
+        checked = f"that this log held exactly this block when it was anchored, at {size} blocks"
+        not_checked = (
+            "any signature, because an anchor has no keys, and therefore whether a quorum decided "
+            "the block; the other blocks and the other hospitals' logs"
+        )
+    else:
+        checked = (
+            f"the cosignatures of that log at {size} blocks, and the {proven.signature_count} "
+            "signatures of the block against the keys and quorum sets of that chain"
+        )
+        not_checked = _NOT_CHECKED
 
     data = {
         "verdict": "proven",
@@ -370,7 +378,9 @@ def inclusion_output(proven: ProvenRecord) -> Output:
         "core_hash": proven.core_hash.hex(),
         "origin": proven.checkpoint.origin,
         "size": proven.checkpoint.size,
-        "signatures": proven.signature_count,
-        "not_checked": _NOT_CHECKED,
+        "signatures": proven.signature_count or 0,
+        "not_checked": not_checked,
     }
-    return Output([(good("proven"), claim), checked, f"not checked: {_NOT_CHECKED}"], data)
+    return Output(
+        [(good("proven"), claim), f"checked: {checked}", f"not checked: {not_checked}"], data
+    )
