@@ -20,6 +20,7 @@ from tclearn.fl.models.onnx import to_onnx, try_graph
 from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.models.state_dict import read_state
 from tclearn.fl.models.trial_rows import as_measured, draw_features, make_up_features
+from tclearn.fl.tasks.regression import Regression
 from tclearn.fl.training.numerics import pin
 from tclearn.ledger.state import ChainState
 from tclearn.osutil.signals import write_stderr
@@ -37,6 +38,8 @@ from tclearn.simulation.runs.stored.recorded import locate_run_data
 
 from .errors import MarkError
 
+OWN_UNIT: Final = "each target in its own unit"
+"""What the ONNX graph of a regression returns."""
 _INCOMPLETE: Final = (
     "frozen weights are not in this file, and not checked without {}; "
     "a new module may give other outputs"
@@ -144,6 +147,10 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | No
     if inputs is not None:
         module = PreprocessingModel(inputs, module)
         metadata = {"input": "measured", **inputs.description}
+        if isinstance(task := inputs.task, Regression):
+            # A hook, unlike a wrapper, keeps the names of the weights.
+            module.register_forward_hook(lambda _module, _inputs, outputs: task.predict(outputs))
+            metadata["outputs"] = {**metadata["outputs"], "meaning": OWN_UNIT}
         # Made-up ids have padding, which the few real rows may lack.
         rows = as_measured(inputs, torch.cat([rows, make_up_features(inputs)]))
     try:
