@@ -24,6 +24,8 @@ PATIENTS_MIN: Final = 30
 """The fewest patients for which an interval is computed."""
 _T_QUANTILE: Final = 2.05
 """The 97.5 % quantile of Student's t for `PATIENTS_MIN` groups, rounded up."""
+_UNBOUNDED_SCORES: Final = ("r2", "likelihood")
+"""The scores that can leave the range from 0 to 1; the second does if a custom loss is negative."""
 
 Estimate: TypeAlias = tuple[int | None, tuple[int, int] | None]
 """A difference in score and its 95 % interval, in millionths. Both are None if the score is
@@ -72,10 +74,6 @@ class Assignment:
         counts = np.unique(strata, return_counts=True)[1]  # other scores rest on the rarest stratum
         return MILLION // (len(counts) * int(counts.min()))
 
-    def clip_interval(self, low: int, high: int) -> tuple[int, int]:
-        """Clip the interval of a difference to ±1 (in millionths): scores lie between 0 and 1."""
-        return max(-MILLION, low), min(MILLION, high)
-
 
 class SquaredErrors(Assignment):
     """Regression models, scored by one R² over all their rows.
@@ -94,10 +92,6 @@ class SquaredErrors(Assignment):
     def estimate_patient_effect(self, name: Score, strata: NDArray[np.int64]) -> int:
         """Return one patient's equal share of the score, which is a mean over patients."""
         return MILLION // len(strata)
-
-    def clip_interval(self, low: int, high: int) -> tuple[int, int]:
-        """Return the interval unchanged, because R² has no lower bound."""
-        return low, high
 
     @cached_property
     def _errors(self) -> tuple[NDArray[np.intp], NDArray[np.float64]]:
@@ -144,7 +138,8 @@ def estimate_leads(joint: Assignment, rivals: Sequence[Assignment], score: Score
     for lead, lead_replicates in zip(leads, zip(*replicates, strict=True), strict=True):
         variance = standard_error(lead_replicates) ** 2 + 2 * patient_ppm**2
         radius = math.ceil(_T_QUANTILE * math.sqrt(variance))
-        estimates.append((lead, joint.clip_interval(lead - radius, lead + radius)))
+        limit = math.inf if score in _UNBOUNDED_SCORES else MILLION
+        estimates.append((lead, (int(max(-limit, lead - radius)), int(min(limit, lead + radius)))))
     return estimates
 
 

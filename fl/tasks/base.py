@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 MILLION: Final = 1_000_000
+_LOSS_MIN: Final = -20.0
+"""The lowest loss whose likelihood in millionths is still exact in the floats of JSON."""
 
 Targets: TypeAlias = NDArray[Any]
 """[n, ...]: what a model should predict for each row."""
@@ -40,9 +42,9 @@ Batch: TypeAlias = tuple["Tensor", "Tensor"]
 """The features and the targets of some rows."""
 
 
-def floor_for_vote(score_ppm: int) -> int:
-    """Return a score as hospitals sign and compare it: the ledger holds no negative score."""
-    return max(0, score_ppm)
+def clip_for_vote(score_ppm: int) -> int:
+    """Return a score as hospitals sign and compare it: the ledger holds only 0 to 1,000,000."""
+    return min(max(0, score_ppm), MILLION)
 
 
 class Task(ABC):
@@ -126,15 +128,15 @@ class Task(ABC):
         return self.tally(name, restored[None], output.byte().new_tensor(mask)[None])
 
     def score(self, name: str, tallies: Tallies) -> int | None:
-        """Return a score in millionths, 0 to 1,000,000; higher is better. Here it is exp(-loss).
+        """Return a score in millionths; higher is better. Here it is exp(-loss).
 
         It is None if these rows cannot rank models, which must depend on their targets alone.
-        Otherwise, outputs that are not finite get the lowest score. Only R² can be negative, so
-        whoever votes on a score passes it through `floor_for_vote`.
+        Otherwise, outputs that are not finite get the lowest score. An R² can be negative, and a
+        negative loss gives over 1,000,000, so a vote passes its scores through `clip_for_vote`.
         """
         if not np.isfinite(tallies).all():
             return 0
-        return int(math.exp(-max(0.0, float(tallies.mean()))) * MILLION)
+        return int(math.exp(-max(_LOSS_MIN, float(tallies.mean()))) * MILLION)
 
     def score_without_each(
         self, name: str, tallies: Tallies, groups: NDArray[np.intp]

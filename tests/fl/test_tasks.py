@@ -13,7 +13,8 @@ from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.data import Samples, concatenate_samples, samples_digest
 from tclearn.fl.errors import DataError
 from tclearn.fl.models.model import ModelSpec
-from tclearn.fl.tasks import TASKS, guess_task
+from tclearn.fl.tasks import TASKS, Task, guess_task
+from tclearn.fl.tasks.base import clip_for_vote
 
 SEEDS = range(12)
 OTHERS = ("survival", "segmentation", "regression", "multi-label")
@@ -132,6 +133,11 @@ def test_targets_that_are_all_alike_give_no_score_whatever_the_outputs(name):
     task, outputs, targets = example(name, 0)
     for each in (outputs, outputs * math.nan):
         assert score(task, task.reported, each, targets * 0) is None
+
+
+def test_the_likelihood_of_a_negative_loss_exceeds_one_except_in_a_vote():
+    score_ppm = Task.score(TASKS["regression"], "likelihood", np.array([[-0.5], [-1.5]]))
+    assert (score_ppm, clip_for_vote(score_ppm)) == (2_718_281, 1_000_000)
 
 
 def test_a_c_index_needs_thirty_pairs():

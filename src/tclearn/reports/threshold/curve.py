@@ -63,7 +63,8 @@ def _add_to_score(
     score: float, change: float | None, metric: str | None, sign: int = 1
 ) -> float | None:
     least = -inf if metric == "r2" else 0.0
-    return None if change is None else min(1.0, max(least, score + sign * change))
+    most = inf if metric == "likelihood" else 1.0
+    return None if change is None else min(most, max(least, score + sign * change))
 
 
 def _draw_worst(honest: float, scores: ModelScores) -> Line:

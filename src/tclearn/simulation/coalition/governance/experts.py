@@ -11,7 +11,7 @@ from tclearn.config.schema.notices import Opinion
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.evaluation.scoring import try_evaluate
 from tclearn.fl.models.model import from_bytes
-from tclearn.fl.tasks.base import floor_for_vote
+from tclearn.fl.tasks.base import clip_for_vote
 from tclearn.ledger.format.notice import OpinionNotice
 from tclearn.ledger.state import ChainState
 
@@ -66,5 +66,5 @@ class Experts:
             weights = from_bytes(plan.model, incarnation.replica.model)
             score = try_evaluate(plan.model, weights, cases, plan.thresholds.score)
             if score is not None:
-                return floor_for_vote(score)
+                return clip_for_vote(score)
         return incarnation.validator.local_score(incarnation.replica.model)
