@@ -4,25 +4,24 @@ This *effective* study is stored as ``study.yaml`` in the results folder. It has
 overrides applied, the base scenario merged in, and paths that point to copies of the input files.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
 from typing import Any, Final
 
 from tclearn.config.schema.fields import LINE_MAX
+from tclearn.config.user_code.plugin_refs import file_part
 
 from .claims import Label
 from .plan import StudyPlan
 from .source import resolved
 
-_SELECTIONS: Final = ("expect", "replications_where", "question")
-"""The keys of a study that name cells by their labels, which may look like paths."""
+_SELECTIONS: Final = ("where", "against")
+"""The keys that name cells by their labels, which may look like paths."""
 
 
-def resolve_plan(plan: StudyPlan, copies: Mapping[str, str] | None = None) -> dict[str, Any]:
-    """Return a study with its defaults, and with the paths of `copies` instead of their files."""
-    tree = {
-        key: value if key in _SELECTIONS else _replace_paths(value, copies or {})
-        for key, value in resolved(plan.file).items()
-    }
+def resolve_plan(plan: StudyPlan, move: Callable[[str], str] = str) -> dict[str, Any]:
+    """Return a study with its defaults; `move` turns paths into those of copies."""
+    tree: dict[str, Any] = _replace_paths(resolved(plan.file), move)
     for axis in plan.file.axes:
         tree["sweep"][axis.name] = _keep_labels(axis.name, axis.labels, tree["sweep"][axis.name])
 
@@ -35,17 +34,25 @@ def resolve_plan(plan: StudyPlan, copies: Mapping[str, str] | None = None) -> di
     return tree
 
 
-def _replace_paths(value: Any, copies: Mapping[str, str]) -> Any:
+def _replace_paths(value: Any, move: Callable[[str], str]) -> Any:
     if isinstance(value, dict):
-        return {key: _replace_paths(entry, copies) for key, entry in value.items()}
+        return {
+            key: entry if key in _SELECTIONS else _replace_paths(entry, move)
+            for key, entry in value.items()
+        }
     if isinstance(value, list):
-        return [_replace_paths(entry, copies) for entry in value]
-    return copies.get(value, value) if isinstance(value, str) else value
+        return [_replace_paths(entry, move) for entry in value]
+    if not isinstance(value, str):
+        return value
+    file, name = file_part(value)
+    return move(file) + name
 
 
 def _keep_labels(axis: str, labels: Sequence[Label], values: Any) -> Any:
     """Keep the original labels of an axis whose values are file paths that have been rewritten."""
-    if not isinstance(values, list) or values == list(labels):
+    if not isinstance(values, list):
+        return values
+    if values == list(labels) and not any(Path(str(value)).is_absolute() for value in values):
         return values
     pairs = zip(labels, values, strict=True)
     return {str(label)[-LINE_MAX:]: {axis: value} for label, value in pairs}

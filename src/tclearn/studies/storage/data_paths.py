@@ -1,4 +1,4 @@
-"""Names the data of a stored study relative to its folder, as a stored run does.
+"""Names the data and the withdrawal lists of a stored study relative to its folder.
 
 The results can then move together with the data, and do not reveal the user's folders.
 """
@@ -10,6 +10,7 @@ from typing import Any
 
 from tclearn.config.schema.data_section import DATA_SETS
 from tclearn.config.schema.short_forms import expand_path
+from tclearn.config.schema.withdrawals import LIST_SUFFIXES
 from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
 from tclearn.simulation.runs.stored.recorded import relative_path
 
@@ -36,12 +37,13 @@ def relate_data(tree: Mapping[str, Any], folder: Path, origin: Path = Path()) ->
     return related
 
 
-def _replace_sources(
-    settings: dict[str, Any], relate: Callable[[str], str], above: str = ""
-) -> None:
-    for key, value in settings.items():
+def _replace_sources(settings: Any, relate: Callable[[str], str], above: str = "") -> None:
+    for key, value in settings.items() if isinstance(settings, dict) else enumerate(settings):
         path = expand_path(f"{above}{key}".removeprefix("scenario."), value)
-        if isinstance(value, dict) and path in ("data", "data.source"):
+        is_withdrawal = path.partition(".")[0] == "withdraw"
+        if isinstance(value, dict | list) and (is_withdrawal or path in ("data", "data.source")):
             _replace_sources(value, relate, f"{path}.")
-        elif isinstance(value, str) and f"{path}.".startswith("data.source."):
-            settings[key] = relate(value)
+        elif isinstance(value, str):
+            is_list = path.endswith(".patients") and value.lower().endswith(LIST_SUFFIXES)
+            if f"{path}.".startswith("data.source.") or (is_withdrawal and is_list):
+                settings[key] = relate(value)

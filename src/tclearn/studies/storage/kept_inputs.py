@@ -1,22 +1,22 @@
-"""The copies that a study keeps of its input files, so that its folder can move.
+"""The copies that a study keeps of its input files, so that its folder reproduces it anywhere.
 
-Patients' data are never copied. Python files are copied for the record, but run where they are,
-because they may read files beside them.
+Code is kept with its siblings and checkpoints, as in a run. Patients' data are never copied, and
+are identified by their digests.
 """
 
-from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.inputs.input_files import FILE_SIZE_MAX
-from tclearn.config.user_code.plugin_refs import is_plugin
-from tclearn.config.user_code.plugins import read_content
-from tclearn.crypto.digest import sha256
-from tclearn.loading.scenario import is_data, iter_files
-from tclearn.osutil.portable_names import fold_name, make_portable
+from tclearn.config.parsing.document import at, matches
+from tclearn.config.scenario import Scenario
+from tclearn.config.user_code.plugin_refs import file_part, is_plugin
+from tclearn.loading.data_digest import source_digest
+from tclearn.loading.scenario import FILES, is_data, iter_files
+from tclearn.simulation.runs.stored.recorded import add_copy
 
 from ..definition.effective import resolve_plan
+from ..definition.family import Family
 from ..definition.plan import StudyPlan
 from .store import INPUTS_FOLDER
 
@@ -27,31 +27,65 @@ def collect_inputs(plan: StudyPlan) -> tuple[dict[str, Any], dict[str, bytes]]:
     Raises:
         ScenarioError: A file cannot be read.
     """
-    settings = {file: read_content(Path(file), FILE_SIZE_MAX) for file in set(_list_files(plan))}
-    contents = dict(settings)
+    # The arguments of a model may name checkpoints, so a file is copied once for each model.
+    users: dict[str, dict[str, Scenario]] = {}
+    for file, scenario in _list_files(plan):
+        users.setdefault(file, {})[repr(scenario.model)] = scenario
+    files: dict[str, bytes | None] = {}
+
+    def keep(file: str) -> str:
+        path = file
+        for scenario in users.get(file, {}).values():
+            # Results name code by its file, so its copy must have that name.
+            name = add_copy(Path(file), scenario, files, keeps_name=is_plugin(file))
+            path = f"{INPUTS_FOLDER}/{name}"
+        return path
+
+    study = resolve_plan(plan, keep)
+    if plan.study.fidelity != "protocol":
+        _add_data_digests(study, plan)
+    copies = {f"{INPUTS_FOLDER}/{name}": data for name, data in files.items() if data is not None}
+    return study, copies
+
+
+def _list_files(plan: StudyPlan) -> Iterator[tuple[str, Scenario]]:
+    """Yield the files that are not data, each with a scenario that uses it."""
     for family in plan.families:
-        contents.update(family.task.code)
-    copies = _name_copies(contents)
-    study = resolve_plan(plan, {file: copies[file] for file in settings})
-    return study, {copies[file]: contents[file] for file in sorted(contents)}
+        scenario = family.task.scenario
+        named = (str(file) for field, file in iter_files(scenario) if not is_data(field))
+        yield from ((file, scenario) for file in (*named, *family.task.code))
 
-
-def _list_files(plan: StudyPlan) -> Iterator[str]:
-    """Yield the files that are neither data nor code, such as cost profiles and graphs."""
+    first = plan.families[0].task.scenario
     if plan.study.calibration is not None:
-        yield plan.study.calibration
-    for family in plan.families:
-        for field, file in iter_files(family.task.scenario):
-            if not is_data(field) and not is_plugin(file.name):
-                yield str(file)
+        yield plan.study.calibration, first
+    # An axis may replace a file in every cell, and yet the study names it.
+    shared = dict(plan.file.scenario)
+    for pattern in FILES:
+        for field in () if is_data(pattern) or "withdraw" in pattern else matches(shared, pattern):
+            file = Path(file_part(str(at(shared, field)))[0])
+            if file.is_absolute() and file.is_file():
+                yield str(file), first
 
 
-def _name_copies(contents: Mapping[str, bytes]) -> dict[str, str]:
-    """The path of each copy; files of the same name get their digest as a prefix."""
-    names = {file: make_portable(Path(file).name) for file in contents}
-    counts = Counter(map(fold_name, names.values()))
-    copies = {}
-    for file, name in names.items():
-        prefix = f"{sha256(contents[file]).hex()[:8]}-" if counts[fold_name(name)] > 1 else ""
-        copies[file] = f"{INPUTS_FOLDER}/{prefix}{name}"
-    return copies
+def _add_data_digests(study: dict[str, Any], plan: StudyPlan) -> None:
+    """Write `data.sha256` into the scenario, or else on the axis that chooses the data."""
+    digests = [_digest_data(family) for family in plan.families]
+    if all(digest == digests[0] for digest in digests):
+        if digests[0]:
+            study["scenario"]["data"]["sha256"] = digests[0]
+        return
+    for axis, points in study["sweep"].items():
+        labels = [str(family.axes[axis]) for family in plan.families]
+        by_label = dict(zip(labels, digests, strict=True))
+        if isinstance(points, dict) and [by_label[label] for label in labels] == digests:
+            for label, settings in zip(by_label, points.values(), strict=True):
+                if by_label[label]:
+                    settings["data.sha256"] = by_label[label]
+            return
+
+
+def _digest_data(family: Family) -> str | dict[str, str]:
+    """The value of `data.sha256` for a family's files; empty for built-in data."""
+    data = family.task.scenario.data
+    digests = {site: source_digest(data, file).hex() for site, file in data.files.items()}
+    return digests.get("", digests)
