@@ -120,6 +120,7 @@ def study(
     workers: int | None = None,
     scheduler: "lazy.Scheduler | None" = None,
     quick: bool = False,
+    resume: bool = False,
     on_result: Callable[[dict[str, Any]], object] | None = None,
     allow_code: bool = False,
 ) -> "lazy.StudyResults":
@@ -137,6 +138,8 @@ def study(
         workers: Local processes; by default one per CPU.
         scheduler: Compute on a Dask cluster instead: its address, scheduler file or `Client`.
         quick: Stop after the first passes, with provisional thresholds.
+        resume: Continue a study with custom code in `out`. Without this, its folder is refused,
+            because the code may read files that have changed. Other studies always continue there.
         on_result: A function that gets each row of `replications`, as a dictionary, once it is
             certain to be in the result. A resumed study also passes its stored rows. Exceptions
             are treated as in `run`.
@@ -144,7 +147,7 @@ def study(
 
     Raises:
         ScenarioError: The study is invalid.
-        StudyError: The directory contains another study, or the cluster cannot be used.
+        StudyError: The directory is occupied and cannot be resumed, or the cluster cannot be used.
 
     Examples:
         >>> smaller = {"sweep": {"hospitals": [4, 7]}, "replications": 10, "expect": []}
@@ -166,6 +169,7 @@ def study(
             seed,
             workers,
             quick,
+            resume=resume,
             scheduler=scheduler,
             data=data,
             roles=roles,

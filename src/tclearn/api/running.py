@@ -116,23 +116,27 @@ def run_study_from_source(
     workers: int | None,
     quick: bool,
     *,
+    resume: bool,
     scheduler: Scheduler | None,
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
     on_result: OnResult | None = None,
 ) -> "StudyResults":
-    """Run a study, given in any form; resume it if `out` is not empty."""
+    """Run a study, given in any form; `tclearn.study` describes the arguments."""
     from tclearn.studies.definition.plan import plan_document
+    from tclearn.studies.errors import StudyError
     from tclearn.studies.running import (
         STUDIES_FOLDER,
         StudyInterruptedError,
         run_study,
         study_command,
     )
-    from tclearn.studies.storage.store import STUDY_FILE
+    from tclearn.studies.storage.store import STUDY_FILE, SUMMARY_FILE
 
     from .study import StudyStatus, present_study
 
+    if resume and out is None:
+        raise StudyError("resume=True needs the folder of the study; give it as out")
     listener = Listener(on_result)
     options: dict[str, Any] = {"workers": workers}
     if isinstance(scheduler, str | Path):  # a Dask client has no command-line form
@@ -155,6 +159,12 @@ def run_study_from_source(
                 planned = plan_on_frame(
                     document, with_seed(overrides, seed), data, roles, folder, warn
                 )
+        has_code = any(family.task.code for family in planned.families)
+        if has_code and not resume and (folder / SUMMARY_FILE).exists():
+            raise StudyError(
+                f"{folder} contains a study, and custom code may read files that have changed "
+                "since; if none has, keep its results with resume=True, or else choose another out"
+            )
         if data is None and is_named(source):
             repeat = study_command(str(source), overrides, seed, **options)
         else:
@@ -178,7 +188,8 @@ def run_study_from_source(
                     warn=warn,
                 )
         except StudyInterruptedError:
-            write_stderr(f"to resume, call study() again with out={str(folder)!r}")
+            also = " and resume=True" if has_code else ""
+            write_stderr(f"to resume, call study() again with out={str(folder)!r}{also}")
             listener.raise_if_failed()
             signal.raise_signal(stop.signal() or signal.SIGINT)
             raise
