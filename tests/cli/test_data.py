@@ -88,3 +88,12 @@ def test_what_a_scenario_says_wrongly_of_its_data_is_a_sentence(
     status, _, err = called("data", "check", scenario(tmp_path, *data, hospitals=hospitals))
     assert status == 2
     assert problem in err
+
+
+def test_a_split_warns_if_the_patients_of_all_sites_are_mixed(tmp_path):
+    rows = [f"{row * 37 % 101},{'ab'[row % 2]},{row // 2 % 2}" for row in range(200)]
+    (tmp_path / "rows.csv").write_text("\n".join(["x,site,y", *rows]), "utf-8")
+    data = "{source: rows.csv, label: y, site: site, patient: each-row}"
+    (tmp_path / "mixed.yaml").write_text(f"scenario: s\nhospitals: [a, b]\ndata: {data}", "utf-8")
+    status, _, errors = called("data", "split", tmp_path / "mixed.yaml")
+    assert (status, "hospitals: by-site" in errors) == (0, True)

@@ -101,11 +101,13 @@ def split(scenario: ScenarioArgument, overrides: SetOption = None) -> Output:
     """
     from tclearn.config.source import open_document
     from tclearn.loading.data import read_data
-    from tclearn.loading.scenario import scenario_from
+    from tclearn.loading.scenario import announce_notes, scenario_from
+    from tclearn.osutil.signals import write_stderr
     from tclearn.reports.console.split import split_output
 
     document = open_document(scenario)
     loaded = scenario_from(document, overrides or ())
+    announce_notes(document, loaded, write_stderr)
     with document.locating():
         return split_output(loaded, read_data(loaded.data))
 
