@@ -202,6 +202,7 @@ QUESTIONS = (
     Question(
         "How do I add a defence, an attack or a training loop?",
         examples="learning.yaml learning.py defences.py ensemble.py trim.py partitions.py "
+        "fldetector.yaml fldetector.py personalised.yaml personalised.py "
         "moon.yaml moon.py flower.yaml flower_task.py flower_client.py flower_ported.py",
     ),
     Question(

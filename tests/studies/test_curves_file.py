@@ -83,8 +83,10 @@ def test_both_scores_follow_the_model_in_force_across_a_rollback():
     _, outcome, row = run_replication(scenario, "full", scores_test_set=True)
     (rollback,) = (b for a, b in pairwise(outcome.rounds) if b.model_height < a.model_height)
     number = rollback.round_count
+    assert set(map(int, row[TEST_CURVE])) == set(range(scenario.rounds + 1))
     # The model of that round was withdrawn, and must not get the score of the restored one.
-    assert set(map(int, row[TEST_CURVE])) == set(range(scenario.rounds + 1)) - {number}
+    shorter = learning_row(scenario.model_copy(update={"rounds": number}))
+    assert row[TEST_CURVE][str(number)] == shorter["test_score"]
     ends = [each for each in outcome.rounds if each.ends_round]
     validation_scores = {each.height: each.global_score for each in outcome.rounds}
     assert row[CURVE][1:] == [validation_scores[each.model_height] for each in ends]

@@ -19,7 +19,7 @@ from pydantic import (
 
 from tclearn.simulation.runs.errors import ReportError
 
-from .measures import is_failure
+from .measures import MEASURES, is_failure
 
 _Point: TypeAlias = str | int | float | bool
 
@@ -182,6 +182,8 @@ class CellResult(_StoredRecord):
     """The runs in which the question's invariant failed only by reaching the time limit."""
     difference: Estimate | None = None
     """The mean minus that of the cell named by the question's `against`, paired by seed."""
+    columns: dict[str, Estimate | None] = {}
+    """The further metrics that the question lists, each with its paired difference, if any."""
     metric: str | None = None
     """The metric of `test_score`, such as accuracy; None if the stored results did not record
     it."""
@@ -463,6 +465,18 @@ class StudyFacts(_StoredRecord):
     def questions(self) -> list[QuestionAsked]:
         """The stored question of each cell; without any cell, that of the study."""
         return [cell.question or self.question for cell in self.cells] or [self.question]
+
+    @property
+    def listed_metrics(self) -> list[str]:
+        """The metrics that the cells' questions name, in order."""
+        names = (name for cell in self.cells for name in (cell.estimate.of, *cell.columns))
+        return list(dict.fromkeys(names))
+
+    @property
+    def custom_metrics(self) -> list[str]:
+        """The metrics of the study's `measure` function."""
+        names = (name for cell in self.cells for name in cell.measures if name not in MEASURES)
+        return list(dict.fromkeys(names))
 
     @property
     def axis_names(self) -> list[str]:

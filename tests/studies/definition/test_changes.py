@@ -289,3 +289,16 @@ def test_no_override_of_an_entry_revives_a_list_that_the_study_replaced(base, fa
 def test_an_override_of_a_list_replaces_edits_that_do_not_fit_another_base(base, setting):
     base.write_text(OTHER_BASE, "utf-8")
     assert first_cell({"faults.1.factor": 2}, setting) == first_cell({}, setting)
+
+
+def test_an_override_selects_labels_of_an_axis():
+    text = """
+study: sizes
+sweep: {size: {small: {hospitals: 4}, large: {hospitals: 7}}}
+question: {kind: mean, of: latency_us}
+"""
+    for setting in ("sweep.size=[large]", "sweep.size=large"):
+        (family,) = planned(text, setting).families
+        assert (family.axes, len(family.task.scenario.hospitals)) == ({"size": "large"}, 7)
+    with pytest.raises(ScenarioError, match="did you mean 'large'"):
+        planned(text, "sweep.size=[larg]")

@@ -221,6 +221,15 @@ def test_a_ranking_notes_attackers_of_random_size(partition, seeds, is_noted):
     assert not any("faulty.placement" in note for note in notes)
 
 
+@pytest.mark.parametrize(("largest", "is_noted"), [(239, False), (400, True)])
+def test_hospitals_that_came_out_equally_large_need_no_more_seeds(largest, is_noted):
+    fault = "scenario.faults=[{kind: poison, hospital: last, attack: nan}]"
+    plan = planned(STUDY, fault, "scenario.data={partition: quantity, alpha: 1}")
+    row = {"test_score": 900_000, "by_hospital": {"a": {"rows": 234}, "b": {"rows": largest}}}
+    notes = summarise_rows(plan, lambda cell: [row] * 5).notes
+    assert any("attackers' sizes" in note for note in notes) == is_noted
+
+
 @pytest.mark.slow
 def test_the_tutorial_names_the_mean_as_beaten(tmp_path):
     page = (ROOT / "docs" / "studies.md").read_text("utf-8")

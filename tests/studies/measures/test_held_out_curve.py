@@ -3,12 +3,10 @@
 import pytest
 
 from tclearn.loading.scenario import parse
-from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.studies.execution.cell import build_scenario
 from tclearn.studies.execution.replication import run_replication
 from tclearn.studies.execution.task import replication_seed
-from tclearn.studies.measures import CURVE
-from tclearn.studies.measures.held_out_curve import HeldOutCurve
+from tclearn.studies.measures import CURVE, TEST_CURVE, held_out_curve
 from tests.support.studies import Here, learning_row, planned, run
 
 pytestmark = pytest.mark.slow
@@ -50,12 +48,16 @@ def test_the_scores_on_g_follow_the_model_in_force():
     assert row["mean_score"] == sum(later) // 4
 
 
-def test_a_long_run_is_scored_at_its_start_and_twenty_times():
-    coalition = bootstrap(planned(STUDY).families[0].task.scenario)
-    curve = HeldOutCurve(coalition, 600)
-    for count in range(601):
-        curve.observe(count, coalition.first_model.file)
-    assert list(curve.scores) == list(range(0, 601, 30))
+def test_every_round_is_scored_and_no_model_twice(monkeypatch):
+    scored = []
+    evaluate = held_out_curve.evaluate
+    monkeypatch.setattr(
+        held_out_curve, "evaluate", lambda *given: scored.append(1) or evaluate(*given)
+    )
+    scenario = planned(STUDY, "rounds=25", "validation.checks=[global]").families[0].task.scenario
+    row = run_replication(scenario, "learning", scores_test_set=True).row
+    assert list(row[TEST_CURVE]) == [str(number) for number in range(26)]
+    assert len(scored) == 1 + row["accepted"] < 25
 
 
 @pytest.mark.parametrize(

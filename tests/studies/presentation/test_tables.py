@@ -95,7 +95,7 @@ def test_a_finding_names_all_equal_cells(tmp_path):
     )
     finding = describe_finding(parse_study_facts(run(study, Here(), tmp_path), ""))
     assert "lowest with 3 to 6 faulty hospitals" in finding
-    assert "highest with 0 to 2 faulty hospitals" in finding
+    assert "highest with 1 to 2 faulty hospitals" in finding  # 0 is the reference
 
 
 def test_a_swept_number_of_faulty_hospitals_is_named_once(tmp_path):

@@ -16,7 +16,7 @@ from tclearn.studies.estimation.means import estimate_mean
 from tclearn.studies.measures import MEASURES, SCORE, convert_units
 from tclearn.studies.measures.definition import TIME
 from tclearn.studies.running import run_study
-from tclearn.studies.wording.notation import format_compactly, format_estimate
+from tclearn.studies.wording.notation import format_column, format_estimate
 from tests.support.studies import SMALL, Here, planned
 
 STUDY = """
@@ -150,12 +150,12 @@ def test_pdflatex_compiles_every_character_for_which_no_other_engine_is_named(re
 
 
 def test_a_score_at_the_end_of_its_range_shows_both_limits():
-    assert format_compactly({"value": 0, "low": 0, "high": 708_000}, SCORE) == "0.0 (0.0 to 70.8)"
+    assert format_column([{"value": 0, "low": 0, "high": 708_000}], SCORE) == ["0.0 (0.0 to 70.8)"]
 
 
 def test_the_skewed_interval_of_identical_scores_shows_both_limits():
     estimate = {"value": 100_000, "low": 29_000, "high": 737_000}
-    assert format_compactly(estimate, SCORE) == "10.0 (2.9 to 73.7)"
+    assert format_column([estimate], SCORE) == ["10.0 (2.9 to 73.7)"]
 
 
 @pytest.mark.parametrize(
@@ -172,4 +172,11 @@ def test_the_skewed_interval_of_identical_scores_shows_both_limits():
 )
 def test_a_plus_minus_never_leaves_the_range_of_its_metric(quantity, numbers, entry):
     estimate = dict(zip(("value", "low", "high"), numbers, strict=True))
-    assert format_compactly(estimate, quantity) == entry
+    assert format_column([estimate], quantity) == [entry]
+
+
+def test_a_column_has_one_notation():
+    even = {"value": 965_000, "low": 942_000, "high": 988_000}
+    skewed = {"value": 929_000, "low": 845_000, "high": 1_000_000}
+    assert format_column([even, even], SCORE) == ["96.5 ± 2.3"] * 2
+    assert format_column([even, skewed], SCORE) == ["96.5 (94.2 to 98.8)", "92.9 (84.5 to 100.0)"]

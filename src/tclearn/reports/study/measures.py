@@ -55,4 +55,5 @@ def other_measures(results: StudyFacts) -> list[str]:
         cells = (cell for cell in results.cells if name in cell.measures)
         return len({cell.estimate_measure(name).value for cell in cells} - {None}) > 1
 
-    return [name for name in MEASURES if name != results.question.of and differs(name)]
+    names = *MEASURES, *results.custom_metrics
+    return [name for name in names if name != results.question.of and differs(name)]

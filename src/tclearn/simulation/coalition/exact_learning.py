@@ -14,7 +14,7 @@ from tclearn.ledger.state import ChainState
 from .bootstrap import Coalition
 from .fl_only import learn
 from .fl_only_limits import unsupported_reason
-from .outcome import Outcome
+from .outcome import OnBlock, Outcome
 from .silent_leaders import agrees_in_time, is_plain_absence
 from .timeouts import find_untimely_setting
 
@@ -24,7 +24,7 @@ def learn_exactly(
     coalition: Coalition,
     *,
     on_slot: Callable[[ChainState], None] = lambda _: None,
-    on_model: Callable[[int, bytes], None] | None = None,
+    on_block: OnBlock | None = None,
     estimates_costs: bool = False,
 ) -> Outcome | str:
     """Return the outcome of `learn`, or else the setting or fault that needs a full run.
@@ -48,7 +48,7 @@ def learn_exactly(
             states.append(state)
 
     outcome = learn(
-        scenario, coalition, on_slot=observe, on_model=on_model, estimates_costs=estimates_costs
+        scenario, coalition, on_slot=observe, on_block=on_block, estimates_costs=estimates_costs
     )
     if has_silence and not agrees_in_time(scenario, coalition, outcome, states):
         return "silence"

@@ -3,11 +3,13 @@
 L is a hospital's local validation set.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from typing import TypeAlias
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.training.loop_memory import LoopState
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.poisoner_search import Search
@@ -81,6 +83,23 @@ class RoundRow:
     def is_empty(self) -> bool:
         """Whether the block records no candidate."""
         return self.type is RecordType.REJECTED and not self.proposer
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class BlockView:
+    """What an observer outside the protocol sees after one block."""
+
+    row: RoundRow
+    model: bytes
+    """The file of the model in force."""
+    attackers: frozenset[str]
+    """The instances that sent a poisoned update for the block's slot."""
+    loop_states: Mapping[str, LoopState]
+    """The state of each instance's training; an empty one has no entry."""
+
+
+OnBlock: TypeAlias = Callable[[BlockView], None]
+"""A callback for each block of the chain that a run scores, in order."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,13 +14,13 @@ from tclearn.config.parsing.yaml_loader import dotted
 from tclearn.config.schema.units import PPM
 
 from ..errors import StudyError
-from ..measures import FAILURES, MEASURES, Quantity, measures_of
+from ..measures import FAILURES, Quantity, find_measure
 from ..measures.failures import VOTE_FAILURES
 from .axes import FAULTY_AXIS, matches
 from .claims import Bound, Expectation, Relation, ThresholdClaim, parse_bound
 from .family import Cell
 from .fidelity import list_asked
-from .metric_hints import describe_unknown, describe_unmeasured
+from .metric_hints import find_metric_problem
 from .selections import Axes, Grid, find_unknown
 from .source import StudyFile
 
@@ -131,7 +131,7 @@ def _read(cell: Cell, of: str | None) -> Reading:
     """The number that `of` names in a cell; without `of`, the answer to the cell's question."""
     question = cell.question
     name = FAILURES.get(of, of) if of else question.of
-    measure = MEASURES[name]
+    measure = find_measure(name)
     status = "violated" if of in FAILURES else "held"
     has_asked_status = measure.kind == "number" or question.status == status
     is_asked = of is None or (name == question.of and has_asked_status)
@@ -149,7 +149,7 @@ def _read(cell: Cell, of: str | None) -> Reading:
 def _make_check(
     relation: Relation, reading: Reading, reference: Reading | None, written: Bound
 ) -> CellCheck:
-    measured = MEASURES[reading.of].quantity
+    measured = find_measure(reading.of).quantity
     number, unit = parse_bound(written)
     bound = number * (PPM if measured.stored_unit == "ppm" else 1)
 
@@ -197,9 +197,7 @@ def _find_measure_problems(
             path,
             f"only the runs of a question of '{measure}' test it; expect 'judgement' instead",
         )
-    measures = measures_of(file.study.fidelity)
-    if measure is not None and (name := FAILURES.get(measure, measure)) not in measures:
-        if name in MEASURES:
-            yield path, describe_unmeasured(name, file)
-        else:
-            yield path, describe_unknown(name, file)
+    if measure is not None and (
+        problem := find_metric_problem(FAILURES.get(measure, measure), file)
+    ):
+        yield path, problem

@@ -60,6 +60,13 @@ class Question:
     """For the threshold of a score: the tolerated drop of its mean."""
     turns: int | None = None
     """The maximum number of attacks per adversary; None if only the budget limits them."""
+    columns: tuple[str, ...] = ()
+    """The further measures that the tables show next to `of`."""
+
+    @property
+    def metrics(self) -> tuple[str, ...]:
+        """All measures that the question names."""
+        return self.of, *self.columns
 
     @property
     def breaks_once(self) -> bool:

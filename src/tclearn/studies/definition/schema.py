@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Annotated, Any, Final, Literal, Self, TypeAlias, get_args
 
 from pydantic import (
+    AfterValidator,
     BeforeValidator,
     Discriminator,
     Field,
@@ -34,7 +35,7 @@ from tclearn.config.schema.fields import (
     refusal,
     yaml_default,
 )
-from tclearn.config.schema.plugin_fields import or_plugin
+from tclearn.config.schema.plugin_fields import or_plugin, reference_validator
 
 from ..faults.corruption import CorruptionSection
 from ..faults.incentives import IncentivesSection
@@ -53,6 +54,9 @@ BATCH_MAX: Final = 10_000
 
 EXPECTATIONS_MAX: Final = 200
 """The maximum number of expectations in a study."""
+
+METRICS_MAX: Final = 50
+"""The maximum number of metrics that a question lists."""
 
 SCENARIO_KEYS: Final = tuple(field.alias or name for name, field in Scenario.model_fields.items())
 """The top-level scenario keys that an axis may set."""
@@ -117,7 +121,7 @@ Counts: TypeAlias = Annotated[
 ]
 
 
-def _form_of_placement(value: object) -> str:
+def _form_of_words(value: object) -> str:
     return "(list)" if isinstance(value, (list, tuple)) else "(word)"
 
 
@@ -134,7 +138,7 @@ Placements: TypeAlias = Annotated[
         Field(min_length=1, max_length=HOSPITALS_MAX),
         Tag("(list)"),
     ],
-    Discriminator(_form_of_placement),
+    Discriminator(_form_of_words),
 ]
 
 
@@ -209,6 +213,15 @@ Adversaries: TypeAlias = Annotated[
 ]
 
 
+Metrics: TypeAlias = Annotated[
+    Annotated[Line, Tag("(word)")]
+    | Annotated[
+        tuple[Line, ...], Listed, Field(min_length=1, max_length=METRICS_MAX), Tag("(list)")
+    ],
+    Discriminator(_form_of_words),
+]
+
+
 class QuestionSection(Section):
     """The quantity to estimate in every cell."""
 
@@ -230,11 +243,12 @@ class QuestionSection(Section):
     """For the threshold of a score: the tolerated drop of its mean, in points, against the same
     seeds without faulty hospitals."""
 
-    of: Line | None = None
+    named: Metrics | None = Field(default=None, alias="of")
     """The metric, or a failure: `fork` (agreement is violated), `halt` (termination is violated),
     `accept` or `reject` (that verdict wins, although all honest hospitals give the other one), or
     `model` (the threshold of `test_score`, by default with a margin of 3 %).
-    Required unless an axis sets it."""
+    Required unless an axis sets it. A mean or a difference takes a list, whose first metric is the
+    question, and whose others are further columns of its tables."""
 
     status: Literal["held", "violated", "undecided"] | None = Field(default=None, alias="is")
     """The status whose rate each cell estimates; by default `held`. `violated` counts every failed
@@ -274,6 +288,16 @@ class QuestionSection(Section):
     turns: Annotated[int, Field(ge=1, le=REPLICATIONS_MAX)] | None = None
     """The most attacks of each adversary, within the `budget`. The `guided` search keeps the length
     that the budget gives it."""
+
+    @property
+    def metrics(self) -> tuple[str, ...]:
+        """All that the key `of` names."""
+        return (self.named,) if isinstance(self.named, str) else self.named or ()
+
+    @property
+    def of(self) -> str | None:
+        """The metric or failure of the question itself."""
+        return next(iter(self.metrics), None)
 
 
 class OtherReplications(Section):
@@ -372,6 +396,10 @@ class Study(Section):
 
     calibration: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] | None = None
     """Instead of `verdicts`: a file that `tclearn calibrate` wrote."""
+
+    measure: Annotated[str, AfterValidator(reference_validator)] | None = None
+    """A Python file whose function `measure(round)` returns custom metrics after each round.
+    Write `mine.py:name` for another function."""
 
     question: QuestionSection = Field(default_factory=QuestionSection)
     """The quantity to estimate."""

@@ -10,7 +10,7 @@ from math import inf
 from statistics import fmean
 
 from ..definition.family import Cell
-from ..measures import MEASURES, METRIC
+from ..measures import MEASURES, METRIC, find_measure
 from ..results_schema import CellEstimate, WorstCell
 from ..statistics import Interval
 from .estimates import Rows, difference, summarise_mean
@@ -30,11 +30,10 @@ class Comparisons:
         """Return the replications of a cell."""
         return self._rows_of(self._cells[cell_id])
 
-    def read_reference(self, cell: Cell, rows: Rows, reference_id: str | None) -> Rows:
+    def read_reference(self, cell: Cell, rows: Rows, reference_id: str | None, of: str) -> Rows:
         """Return the replications to subtract from a cell's; none if they have another metric."""
         if reference_id is None or not rows or not (others := self.read(reference_id)):
             return ()
-        of = cell.question.of
         metric = find_metric(of, cell, rows[0].get(METRIC))
         other_metric = find_metric(of, self._cells[reference_id], others[0].get(METRIC))
         return others if metric == other_metric else ()
@@ -56,7 +55,7 @@ class Comparisons:
         others = [row[of] for row in self.read(second)]
         if len(values) != len(others) or None in (*values, *others):
             return values == others
-        sign = MEASURES[of].sign
+        sign = find_measure(of).sign
         return all(
             sign * value <= sign * other for value, other in zip(values, others, strict=True)
         )

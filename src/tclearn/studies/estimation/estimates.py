@@ -4,14 +4,26 @@ G is the shared validation set.
 """
 
 from collections import Counter
+from collections.abc import Callable
+from dataclasses import replace
 
 from tclearn.formatting.humanize import finite_or_none
 
 from ..definition.family import Cell, Family, Question
 from ..definition.schema import PrecisionSection
 from ..definition.theory import predict_cell
-from ..measures import CURVE, MEASURES, METRIC, SAFETY, SAMPLING, counts_as, has_timed_out
-from ..measures.rows import CAUGHT, CAUGHT_MEASURES
+from ..measures import (
+    CURVE,
+    MEASURES,
+    METRIC,
+    SAFETY,
+    SAMPLING,
+    counts_as,
+    find_measure,
+    has_timed_out,
+)
+from ..measures.custom import list_custom
+from ..measures.rows import CAUGHT, CAUGHT_MEASURES, CUSTOM_CURVES
 from ..results_schema import CellEstimate, CellResult, Curve, Estimate, MeasureSummary, Violations
 from ..statistics import (
     Interval,
@@ -41,11 +53,12 @@ def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str,
         rows = [{**row, **row.get(CAUGHT, nobody)} for row in rows]
 
     summaries: dict[str, MeasureSummary] = {}
+    custom = {*list_custom(rows), *cell.question.metrics}
     for name in rows[0] if rows else ():
-        if name not in MEASURES:
+        if name not in MEASURES and name not in custom:
             continue
         values = [row[name] for row in rows]
-        if MEASURES[name].kind == "status":
+        if find_measure(name).kind == "status":
             held = values.count("held")
             interval = bound_rate(name, cell.question, rows, held, sequential=sequential)
             summaries[name] = {
@@ -84,7 +97,7 @@ def distinct_runs(rows: Rows, of: str) -> int:
 
     Times count for termination, which has a deadline, but not for safety.
     """
-    ignored = {"replication", "seed", "adversary"}
+    ignored = {"replication", "seed", "adversary", CUSTOM_CURVES, *list_custom(rows)}
     ignored |= {key for row in rows[:1] for key in row if of in SAFETY and key.endswith("_us")}
     return len({repr([row[key] for key in row if key not in ignored]) for row in rows})
 
@@ -147,7 +160,7 @@ def _match_status(of: str, question: Question, rows: Rows) -> list[bool]:
 
 def _order_for_quantiles(of: str, rows: Rows) -> list[float]:
     """Sort a measure's values; a missing one counts as `Measure.missing_rank`, if that is set."""
-    values = (MEASURES[of].missing_rank if row[of] is None else row[of] for row in rows)
+    values = (find_measure(of).missing_rank if row[of] is None else row[of] for row in rows)
     return sorted(value for value in values if value is not None)
 
 
@@ -172,9 +185,21 @@ def summarise_difference(cell: Cell, rows: Rows, others: Rows) -> Estimate:
     return with_interval(gap.value, gap.interval)
 
 
+def compare_columns(
+    cell: Cell, rows: Rows, read_reference: Callable[[str], Rows]
+) -> dict[str, Estimate | None]:
+    """Return the paired difference of each further measure that a cell's question lists."""
+    question = replace(cell.question, status="held")
+    columns: dict[str, Estimate | None] = dict.fromkeys(question.columns)
+    for of in question.columns if question.against else ():
+        gap = difference(of, question, rows, read_reference(of))
+        columns[of] = with_interval(gap.value, gap.interval)
+    return columns
+
+
 def difference(of: str, question: Question, rows: Rows, others: Rows) -> Mean:
     """A measure minus that of another cell, paired over the seeds that both cells have."""
-    if MEASURES[of].kind == "status":
+    if find_measure(of).kind == "status":
         matches = _match_status(of, question, rows)
         pairs = list(zip(matches, _match_status(of, question, others), strict=False))
         table = Counter(pairs)

@@ -11,6 +11,7 @@ from tclearn.crypto.digest import sha256
 from ..definition.axes import FAULTY_AXIS
 from ..definition.family import Question
 from ..measures import MEASURES
+from ..measures.custom import list_custom
 from ..results_schema import CellResult, StudyFacts
 from .estimates import Rows
 
@@ -19,13 +20,14 @@ def digest_results(rows: Rows, question: Question, fidelity: str) -> bytes:
     """A digest of a cell's question, and of the measures of its runs."""
     is_of_learning = _compares_only_learning(question.of, fidelity)
     names = [name for name, measure in MEASURES.items() if measure.learning or not is_of_learning]
+    names += list_custom(rows)
     values = [[row.get(name) for name in names] for row in rows]
     return sha256(repr((question, values)).encode())
 
 
 def _compares_only_learning(of: str, fidelity: str) -> bool:
     # Any key changes the chain id, and thereby the messages of a full run, but not its models.
-    return fidelity == "full" and MEASURES[of].learning is not None
+    return fidelity == "full" and (of not in MEASURES or MEASURES[of].learning is not None)
 
 
 def note_unchanging_axes(results: StudyFacts) -> Iterator[str]:

@@ -22,7 +22,7 @@ from typing import Any, TypeAlias
 
 from tclearn.config.schema.units import PPM
 
-from ..measures import JACKKNIFE, MEASURES, METRIC, SAMPLING, Measure, Quantity
+from ..measures import JACKKNIFE, MEASURES, METRIC, SAMPLING, Measure, Quantity, find_measure
 from ..measures.targets import match_targets
 from ..results_schema import Origin, PatientSet
 from ..statistics import (
@@ -262,4 +262,4 @@ def _clip(interval: Interval | None, quantity: Quantity) -> Interval | None:
 
 def _find_measure(of: str) -> Measure:
     """The measure of a column, which may be that of a site: `test_score.north`."""
-    return MEASURES[of.partition(".")[0]]
+    return MEASURES.get(of.partition(".")[0]) or find_measure(of)

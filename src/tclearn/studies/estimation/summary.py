@@ -11,10 +11,12 @@ from functools import partial
 from tclearn.formatting.humanize import plural
 
 from ..definition.family import Cell, Question, group_rivals
+from ..definition.fidelity import list_expected
 from ..definition.plan import StudyPlan
 from ..faults.idle_faults import describe_idle, find_idle_kinds
-from ..faults.sizes import count_seeds_for_sizes
-from ..measures import MEASURES, UNTIMELY
+from ..faults.sizes import count_seeds_for_sizes, had_equal_sizes
+from ..measures import FAILURES, UNTIMELY, find_measure
+from ..measures.custom import fill_custom
 from ..measures.rows import FAILED_BASELINES
 from ..results_schema import (
     AxisValues,
@@ -31,7 +33,7 @@ from .circumstances import add_circumstances, add_placement
 from .comparisons import Comparisons
 from .deciding_notes import DecidingNotes
 from .defeats import add_defeats
-from .estimates import Rows, cell_result
+from .estimates import Rows, cell_result, compare_columns
 from .findings import judge_claims
 from .guarantees import Breach, find_breaches, report_breaches
 from .identical import digest_results, note_unchanging_axes
@@ -45,6 +47,15 @@ from .unlike_scores import CellMetrics
 def _read_rows(directory: StudyDirectory, identity: str, cell: Cell) -> Rows | None:
     lines = directory.read_cell(cell, identity)
     return None if lines is None else [json.loads(line) for line in lines]
+
+
+def _fill_custom_metrics(
+    plan: StudyPlan, read_rows: Callable[[Cell], Rows | None]
+) -> Callable[[Cell], Rows | None]:
+    """Give all rows the metrics that the study names, since any cell may be another's reference."""
+    asked = dict.fromkeys(name for family in plan.families for name in family.question.metrics)
+    asked |= dict.fromkeys(FAILURES.get(of, of) for of in list_expected(plan.study))
+    return lambda cell: (rows := read_rows(cell)) and fill_custom(rows, asked)
 
 
 def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> StudyFacts:
@@ -64,6 +75,8 @@ def summarise_rows(
     A threshold study may run in passes with more and more replications. `runs_max` is the limit of
     such an early pass, whose results are marked as provisional.
     """
+    if plan.study.measure is not None:
+        read_rows = _fill_custom_metrics(plan, read_rows)
     cells: list[CellResult] = []
     thresholds: list[ThresholdResult] = []
     breaches: list[Breach] = []
@@ -96,8 +109,11 @@ def summarise_rows(
             if rows is None:
                 continue
             metrics.add(cell, rows)
-            reference_rows = comparisons.read_reference(cell, rows, plan.references.get(cell.id))
-            result = cell_result(cell, family, rows, reference_rows)
+            reference_id = plan.references.get(cell.id)
+            read_reference = partial(comparisons.read_reference, cell, rows, reference_id)
+            result = cell_result(cell, family, rows, read_reference(cell.question.of))
+            if columns := compare_columns(cell, rows, read_reference):
+                result = result.model_copy(update={"columns": columns})
             result = add_circumstances(result, cell)
             cells.append(
                 result.model_copy(update={"question": asked}) if is_own_question else result
@@ -158,7 +174,7 @@ def summarise_rows(
     notes = [*plan.notes, *note_unchanging_axes(facts)]
     notes += [*tallies.notes(), *_note_idle(idle_remarks, idle_kinds, plan)]
     notes += [*_describe_full_runs(full_run_counts), *_note_untrained(facts), *metrics.notes()]
-    notes += [*deciding.notes(facts), *_note_random_poisoners(facts, plan)]
+    notes += [*deciding.notes(facts), *_note_random_poisoners(facts, plan, comparisons)]
     if failures:
         notes.append(f"baselines are missing in {len(failures)} of the runs; first, {failures[0]}")
     if notes:
@@ -202,7 +218,9 @@ def _note_idle(remarks: Sequence[str], kinds: set[str], plan: StudyPlan) -> Iter
         yield f"{effect}: {remarks[0]}{others}; {remedy}"
 
 
-def _note_random_poisoners(results: StudyFacts, plan: StudyPlan) -> Iterator[str]:
+def _note_random_poisoners(
+    results: StudyFacts, plan: StudyPlan, compared: Comparisons
+) -> Iterator[str]:
     """Yield one note if a ranking rests on too few seeds for poisoners of random size."""
     if results.outranked is None:
         return
@@ -210,7 +228,7 @@ def _note_random_poisoners(results: StudyFacts, plan: StudyPlan) -> Iterator[str
     run_counts = {cell.id: cell.replications for cell in results.cells}
     for cell in (cell for family in families for cell in family.cells()):
         needed = count_seeds_for_sizes(cell.question.confidence)
-        if run_counts.get(cell.id, needed) < needed:
+        if run_counts.get(cell.id, needed) < needed and not had_equal_sizes(compared.read(cell.id)):
             yield (
                 f"The attackers' sizes vary with the seed, so a ranking by fewer than {needed} "
                 f"seeds may miss their worst harm; write 'replications: {needed}'"
@@ -220,7 +238,7 @@ def _note_random_poisoners(results: StudyFacts, plan: StudyPlan) -> Iterator[str
 
 def _note_untrained(results: StudyFacts) -> Iterator[str]:
     """Yield one note for the cells whose scores are those of the first model."""
-    scored_cells = [cell for cell in results.cells if MEASURES[cell.estimate.of].measured_on]
+    scored_cells = [cell for cell in results.cells if find_measure(cell.estimate.of).measured_on]
     untrained_axes = [
         cell.axes for cell in scored_cells if cell.measures.get("accepted", {}).get("max") == 0
     ]

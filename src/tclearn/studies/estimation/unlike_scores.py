@@ -10,13 +10,13 @@ from dataclasses import replace
 
 from ..definition.expectations import CellCheck, Claim
 from ..definition.family import Cell
-from ..measures import MEASURES, METRIC
+from ..measures import METRIC, find_measure
 from .means import Rows
 
 
 def find_metric(of: str, cell: Cell, test_metric: str | None) -> str | None:
     """The metric of a measure in a cell; None unless the scenario chooses it."""
-    return MEASURES[of].choose_metric(cell.task.scenario.validation.score, test_metric)
+    return find_measure(of).choose_metric(cell.task.scenario.validation.score, test_metric)
 
 
 class CellMetrics:

@@ -51,8 +51,12 @@ def measure_run(
     test_scores: Mapping[int, int] = MappingProxyType({}),
     membership_ppm: int | None = None,
 ) -> Row:
-    """The measures of a run in the order of `MEASURES`, and then its details."""
-    trained_scores = [score for number, score in test_scores.items() if number]
+    """The measures of a run in the order of `MEASURES`, and then its details.
+
+    `test_scores` are those of the run's models on the test set T, by the height of their block.
+    """
+    heights = [row.model_height for row in outcome.rounds if row.ends_round]
+    trained_scores = [test_scores[height] for height in heights if height in test_scores]
     readings = RunReadings(outcome, scenario.rounds, trained_scores, membership_ppm)
     row = {
         name: compute(readings)
@@ -64,22 +68,19 @@ def measure_run(
     idle_counts = count_idle_faults(accounts)
     caught = _count_caught(readings) if fidelity == "learning" else {}
     details = _measure_details(scenario, outcome, coalition)
-    curves: Row = {CURVE: curve, TEST_CURVE: _align_test_scores(outcome, test_scores)}
+    curves: Row = {CURVE: curve, TEST_CURVE: _align_test_scores(outcome, heights, test_scores)}
     return {**row, **curves, **idle_counts, **caught, **details}
 
 
-def _align_test_scores(outcome: Outcome, test_scores: Mapping[int, int]) -> dict[str, int]:
-    """Return the scores on the test set T by round, for the same models that `CURVE` scores on G.
-
-    `test_scores` are those of the model from which the next round begins, which differs after a
-    rollback. The scores are therefore matched by the block height of their model.
-    """
-    heights = {0: 0} | {row.round_count: row.model_height for row in outcome.rounds}
-    by_height = {heights[count]: score for count, score in test_scores.items() if count in heights}
+def _align_test_scores(
+    outcome: Outcome, heights: Sequence[int], test_scores: Mapping[int, int]
+) -> dict[str, int]:
+    """Return the scores on the test set T by round, for the models that `CURVE` scores on G."""
+    by_height = dict(test_scores)
     if outcome.on_test is not None:
         final_height = outcome.rounds[-1].model_height if outcome.rounds else 0
         by_height[final_height] = outcome.on_test.coalition
-    in_force = [0, *(row.model_height for row in outcome.rounds if row.ends_round)]
+    in_force = [0, *heights]
     return {str(number): by_height[at] for number, at in enumerate(in_force) if at in by_height}
 
 

@@ -1,17 +1,20 @@
 """Chooses poisoners by the size of their data, which is their weight in an average."""
 
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.keys.identity import NodeId
 
+from ..measures import BY_HOSPITAL
 from ..statistics import runs_to_show
 
 _LARGE_SHARE: Final = 0.05
 """The upper tail of attacker sizes, as a share of seeds, that a study should sample at least
 once."""
+_EQUAL_RATIO: Final = 1.1
+"""The ratio of sizes up to which hospitals count as equally large."""
 
 
 def count_seeds_for_sizes(confidence: float) -> int:
@@ -23,6 +26,12 @@ def draws_sizes(scenario: Scenario) -> bool:
     """Whether each seed may draw anew how many rows each hospital has."""
     partition = scenario.data.partition
     return partition in ("dirichlet", "quantity") or is_plugin(partition)
+
+
+def had_equal_sizes(rows: Iterable[Mapping[str, Any]]) -> bool:
+    """Whether all hospitals were about equally large in all of some replications."""
+    sizes = [hospital["rows"] for row in rows for hospital in row.get(BY_HOSPITAL, {}).values()]
+    return bool(sizes) and max(sizes) <= _EQUAL_RATIO * min(sizes)
 
 
 def sort_by_rows(

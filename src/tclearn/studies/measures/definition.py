@@ -112,9 +112,9 @@ class Measure:
         """What a missing value counts as in a quantile; None if it is left out.
 
         An event that never came is later than all others. A share or a score cannot be infinite,
-        and is missing where nothing was tested.
+        and is missing where nothing was tested. A custom metric may be any of these.
         """
-        return inf if self.quantity.most == inf else None
+        return inf if (self.quantity.least, self.quantity.most) == (0, inf) else None
 
     @property
     def meaning(self) -> str:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from tclearn.formatting.parts import Table
 
-from ..measures import MEASURES
+from ..measures import find_measure
 from ..results_schema import StudyFacts
 from ..wording.captions import (
     name_cases,
@@ -75,7 +75,7 @@ def add_conditions(table: Table, results: StudyFacts) -> Table:
 
 def switch_measure(results: StudyFacts, of: str) -> StudyFacts:
     """Restate a study's results as if it had asked for the mean or rate of another measure."""
-    kind = "rate" if MEASURES[of].kind == "status" else "mean"
+    kind = "rate" if find_measure(of).kind == "status" else "mean"
     asked: dict[str, object] = {
         "kind": kind,
         "of": of,

@@ -1,5 +1,6 @@
 """Writes the values of measures for people. Tables, sentences, charts and LaTeX all use this."""
 
+from collections.abc import Sequence
 from math import floor, isfinite, log10
 from typing import Final
 
@@ -41,21 +42,34 @@ def format_interval(low: float | None, high: float | None, quantity: Quantity) -
     return f"{first} to {last} {quantity.shown_unit}".rstrip()
 
 
-def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
-    """Write an entry of a table whose title has the unit: `97.1 ± 1.2`, but a rate in full.
+def format_column(estimates: Sequence[Estimate], quantity: Quantity) -> list[str]:
+    """Write a column of a table whose title has the unit: `97.1 ± 1.2`, but rates in full.
 
-    The ± gives the longer side. If the interval is skewed, or the ± would leave the range of the
-    quantity, both limits are shown instead: `97.5 (92.9 to 100.0)`.
+    The ± gives the longer side. If any interval is skewed, or its ± would leave the range of the
+    quantity, the whole column shows both limits instead: `97.5 (92.9 to 100.0)`.
     """
-    value = estimate["value"]
-    low = estimate["low"]
-    high = estimate["high"]
+    has_limits = any(_needs_limits(estimate, quantity) for estimate in estimates)
+    return [_format_entry(estimate, quantity, has_limits=has_limits) for estimate in estimates]
+
+
+def _format_entry(estimate: Estimate, quantity: Quantity, *, has_limits: bool) -> str:
+    value, low, high = estimate["value"], estimate["low"], estimate["high"]
     if value is None or quantity.is_rate:
         return format_estimate(estimate, quantity)
     decimals = _count_decimals(estimate, quantity)
     text = _write(value, quantity, decimals)
     if low is None or high is None:
         return text
+    if has_limits:
+        return "{} ({} to {})".format(*_write_numbers(estimate, quantity))
+    return f"{text} ± {_write(max(value - low, high - value), quantity, decimals)}"
+
+
+def _needs_limits(estimate: Estimate, quantity: Quantity) -> bool:
+    value, low, high = estimate["value"], estimate["low"], estimate["high"]
+    if value is None or low is None or high is None:
+        return False
+    decimals = _count_decimals(estimate, quantity)
     shorter, longer = sorted((value - low, high - value))
     # The range is compared with the numbers as they are printed.
     centre, radius, least, most = (
@@ -63,9 +77,7 @@ def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
         for number in (value, longer, quantity.least, quantity.most)
     )
     room = round(min(centre - least, most - centre), decimals)
-    if radius <= room and longer <= _SKEW_MAX * shorter:
-        return f"{text} ± {_write(longer, quantity, decimals)}"
-    return "{} ({} to {})".format(*_write_numbers(estimate, quantity))
+    return radius > room or longer > _SKEW_MAX * shorter
 
 
 def _write_numbers(estimate: Estimate, quantity: Quantity) -> list[str]:

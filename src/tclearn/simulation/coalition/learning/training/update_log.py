@@ -116,12 +116,20 @@ class UpdateLog:
         """The weight of each update in its candidate; None if the rules have reported none."""
         self._postponed_slots: set[int] = set()
         """The slots in which, on some branch, another block took the place of a round."""
+        self._poisoners: dict[int, set[str]] = {}
+        """By slot, the instances whose update was poisoned."""
         self._collected = 0
         """The slot of the last collection, in which its updates were submitted."""
 
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """Record an update; one that is recomputed after a crash replaces the first."""
         self._submitted[slot, instance] = entry, replace(origin, integers=None)
+        if origin.poisoned:
+            self._poisoners.setdefault(slot, set()).add(instance)
+
+    def list_attackers(self, slot: int) -> frozenset[str]:
+        """The instances that poisoned an update of a slot, unless it postponed the round."""
+        return frozenset(() if slot in self._postponed_slots else self._poisoners.get(slot, ()))
 
     def refused(self, instance: str, slot: int, entry: UpdateEntry) -> None:
         """Record that an instance found a proof invalid."""
