@@ -318,7 +318,7 @@ class NetworkSection(Section):
 
     tcp_choice: AutoSwitch = Field(default="auto", alias="tcp")
     """Whether messages travel over TCP connections: in order, with packet headers and slow start.
-    `auto` is true, except with `reordering`, `order: free` or `retransmit: never`."""
+    `auto` is true. `reordering`, `order: free` and `retransmit: never` need `false`."""
 
     relays_when_crashed: bool = True
     """Whether routes still lead through a crashed hospital, as if its router stayed up."""
