@@ -301,6 +301,13 @@ non-iid:
     effect of skew, fedavg: {training.scheme: fedavg, of: difference}
     gain, fedavg: {training.scheme: fedavg, of: test_gain}
     effect of skew, sequential: {training.scheme: sequential, of: difference}
+sampled-skew:
+  title: α
+  rows: [data.alpha]
+  columns:
+    accuracy without validation: {checks: none}
+    effect of validation: {checks: default, of: difference}
+    honest rounds rejected, of 30: {checks: default, of: rejected}
 sequential-vs-fedavg:
   title: rounds
   rows: [rounds]

@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from scipy.stats import ttest_1samp, ttest_rel
 
 from tclearn.config.scenario import Scenario
 from tclearn.studies.estimation.means import describe_set, estimate_difference, estimate_mean
@@ -41,6 +42,20 @@ def given(table):
 def rows_of(origin, scores):
     sampling = {"T": {"origin": origin, "patients": 20, "other_patients": 80}}
     return [{"test_score": each, "sampling": sampling} for each in scores]
+
+
+def test_the_intervals_of_r2_are_those_of_student_also_below_minus_one():
+    scores, others = [-3_000_000, -1_500_000, -2_400_000, -2_000_000], [0, 9, 100_000, -50_000]
+    rows, other_rows = (
+        [row | {"test_metric": "r2"} for row in rows_of("generated", each)]
+        for each in (scores, others)
+    )
+    for mean, expected in (
+        (estimate_mean("test_score", rows, 0.95), ttest_1samp(scores, 0)),
+        (estimate_difference("test_score", other_rows, rows, 0.95), ttest_rel(others, scores)),
+    ):
+        interval = mean.interval.low, mean.interval.high
+        assert interval == pytest.approx(expected.confidence_interval())
 
 
 def test_an_unused_test_fraction_changes_no_interval(table, given):

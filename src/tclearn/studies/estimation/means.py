@@ -92,11 +92,28 @@ def describe_set(rows: Rows, name: str | None) -> PatientSet | None:
     return sets.get(name)
 
 
+def find_range(of: str, rows: Rows) -> Quantity:
+    """Return the unit and range of a measure in some runs.
+
+    An R² on T has no lower bound. A likelihood has no upper one if the task's loss can be negative.
+    """
+    measure = _find_measure(of)
+    quantity = measure.quantity
+    metrics = {measure.choose_metric(None, row.get(METRIC)) for row in rows}
+    is_above_one = "likelihood" in metrics and any(
+        (row.get("test_score") or 0) > PPM for row in rows
+    )
+    if "r2" not in metrics and not is_above_one:
+        return quantity
+    is_gain = quantity.least < 0
+    return replace(quantity, least=-inf, most=inf if is_gain or is_above_one else quantity.most)
+
+
 def estimate_mean(of: str, rows: Rows, confidence: float) -> Mean:
     """Estimate the mean of a measure from the runs that have a value of it."""
     measured = [row for row in rows if row.get(of) is not None]
     values = [row[of] for row in measured]
-    return _estimate(of, values, [measured], confidence, _find_measure(of).quantity)
+    return _estimate(of, values, [measured], confidence, find_range(of, rows))
 
 
 def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) -> Mean:
@@ -108,7 +125,8 @@ def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) ->
     ]
     gaps = [one[of] - other[of] for one, other in pairs]
     sides = list(zip(*pairs, strict=True))
-    return _estimate(of, gaps, sides, confidence, _find_measure(of).quantity.difference)
+    quantity = find_range(of, [*rows, *others]).difference
+    return _estimate(of, gaps, sides, confidence, quantity)
 
 
 def _estimate(
@@ -255,8 +273,8 @@ def _combine(value: float, one: Interval, other: Interval) -> Interval:
 
 
 def _clip(interval: Interval | None, quantity: Quantity) -> Interval | None:
-    if interval is None or not quantity.is_bounded:
-        return interval
+    if interval is None:
+        return None
     return Interval(max(interval.low, quantity.least), min(interval.high, quantity.most))
 
 

@@ -32,11 +32,9 @@ class Quantity:
     factor: float = 1.0
     """The factor that converts a stored value to the shown unit."""
     least: float = 0
-    """The lowest stored value."""
+    """The lowest stored value; an R² and its differences can leave this range."""
     most: float = inf
     """The highest stored value."""
-    is_bounded: bool = True
-    """False if `least` and `most` are only the usual range, which a gain of R² can leave."""
     is_rate: bool = False
     """Whether a value is a share of few runs or updates, whose interval is seldom symmetric."""
 

@@ -12,7 +12,7 @@ from typing import Any, Final, TypeAlias
 from tclearn.config.schema.units import PPM
 
 from ..estimation.margins import compare_drop
-from ..estimation.means import Rows
+from ..estimation.means import Rows, find_range
 from ..measures import RECALLS, SITE_PATIENTS
 from ..statistics import mean_interval
 from .result import GroupDrop, Mechanism, MechanismKind, ScoreDrop
@@ -132,7 +132,8 @@ def _measure_worst_group(
     drops = drops_by_group[name]
     # These runs also chose the group, so the interval must hold for all at once (Bonferroni).
     confidence = 1 - (1 - CONFIDENCE) / len(drops_by_group)
-    low, high = to_fractions(mean_interval(drops, confidence) if len(drops) > 1 else None)
+    interval = mean_interval(drops, confidence) if len(drops) > 1 else None
+    low, high = to_fractions(interval, find_range(SCORE, honest_rows).difference.most / PPM)
     return GroupDrop(name=name, value=fmean(drops) / PPM, low=low, high=high)
 
 
