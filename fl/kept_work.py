@@ -40,6 +40,10 @@ class Store(Protocol):
         """Keep a result for later attempts."""
         ...
 
+    def discard(self, name: Digest) -> None:
+        """Free a large part, given its SHA-256; the results that have it then count as missing."""
+        ...
+
 
 @dataclass(frozen=True, slots=True)
 class Form[Result]:

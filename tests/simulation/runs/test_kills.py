@@ -62,6 +62,10 @@ JOIN = "{kind: join, hospital: 5, from_round: 2}"
 LEAVE = "{kind: leave, hospital: 1, from_round: 3}"
 KINDS = {
     "plaintext": ["selection={}", "model={kind: mlp}", "training.baselines=all"],
+    "plain mean": [
+        *("model={kind: mlp, hidden: [64]}", "rounds=4", "training.loop=loop.py"),
+        "faults=[{kind: equivocate, hospital: 3}]",
+    ],
     "proofs": [PROOF, "faults=[{kind: equivocate, hospital: 3}]"],
     "masked": [PROOF, "rounds=2", "protection={aggregation: masking}"],
     "encrypted": [PROOF, "rounds=2", "protection={aggregation: he-threshold}"],

@@ -10,8 +10,9 @@ kill or a power failure has damaged counts as missing, and is computed again.
 import os
 import threading
 from collections import defaultdict, deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final, Self, TypeAlias, cast
 
@@ -37,14 +38,22 @@ _Part: TypeAlias = bytes | list[Digest]
 class WorkFiles:
     """The kept results of a run, for one writer. Use as a context manager."""
 
-    def __init__(self, folder: Path, open_blobs: Callable[[], Blobs] = MemoryBlobs) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        open_blobs: Callable[[], Blobs] = MemoryBlobs,
+        postpone: Callable[[Hashable, Callable[[], None]], None] = lambda _, change: change(),
+    ) -> None:
         """Read the results of earlier attempts, and continue after the last undamaged one.
+
+        `postpone` delays a change to the files of earlier attempts until this one has caught up.
 
         Raises:
             OSError: The folder cannot be written.
         """
         self._folder = folder
         self._open_blobs = open_blobs
+        self._postpone = postpone
         self._earlier: dict[Digest, deque[list[_Part]]] = defaultdict(deque)
         """By key, in order. A training that is repeated after a crash may differ on a GPU."""
         self._large: set[Digest] = set()
@@ -112,6 +121,14 @@ class WorkFiles:
             self._large.add(name)
             self._added.add(name)
         return [name]
+
+    def discard(self, name: Digest) -> None:
+        """Free a large part; the results that have it then count as missing."""
+        remove = partial((self._folder / name.hex()).unlink, missing_ok=True)
+        if name in self._added:
+            remove()
+        else:
+            self._postpone(("work", name), remove)
 
     def make_subfolder_path(self, key: Digest) -> Path:
         """The folder for the steps of one long computation, which another process may write."""

@@ -10,6 +10,7 @@ from ...engine.payload import NO_COST, Cost, Effects, Work
 from ..learning.combination.building import build_model
 from ..learning.combination.candidates import list_submitted, make_candidate
 from ..learning.norms import ProvenUpdate, add_payloads
+from ..learning.plain_updates import read_delta
 from ..learning.training.trainer import TrainedUpdate
 from ..learning.validation.triggers import responds_to_triggers
 from ..wire.messages import UpdateMessage
@@ -49,7 +50,7 @@ class ClearAggregation(Aggregation):
         slot = self._slot
         entry = message.entry
         if slot.rules.norm is None:
-            update = slot.read_update(entry, message.delta, message.proof)
+            update = read_delta(slot.plan.model, entry, message.delta)
             return Contribution(update, entry, message.signature)
         self._check_proof(message, committed=True)
         # The proof is about a commitment, so the update is read from that commitment's opening.

@@ -45,16 +45,22 @@ def read_update(
         Violation: It is another update.
     """
     if norm is None:
-        update = PlainUpdate(entry.author, Delta.from_file(spec, file), entry.sample_count)
-        actual = update_digest(update)
-        if actual != entry.update:
-            raise Violation(Code.BAD_UPDATE, f"an update of {entry.update.hex()}", actual.hex())
-        return update
+        return read_delta(spec, entry, file)
     proven = decode_proof_file(proof)
     check_committed(norm.rule, entry, proven)
     integers = check_total(norm.rule, (proven.commitment,), file)
     delta = Delta(norm.update_of(integers))
     return PlainUpdate(entry.author, delta, entry.sample_count, integers=integers)
+
+
+def read_delta(spec: ModelSpec, entry: UpdateEntry, sent: bytes | Delta) -> PlainUpdate:
+    """Read an update that has no proof; raises as `read_update`."""
+    delta = Delta.from_file(spec, sent) if isinstance(sent, bytes) else sent
+    update = PlainUpdate(entry.author, delta, entry.sample_count)
+    actual = update_digest(update)
+    if actual != entry.update:
+        raise Violation(Code.BAD_UPDATE, f"an update of {entry.update.hex()}", actual.hex())
+    return update
 
 
 SentUpdates: TypeAlias = tuple[tuple[UpdateEntry, bytes, bytes], ...]
@@ -80,3 +86,8 @@ class LastUpdates:
             self._updates = tuple(read_update(spec, norm, *update) for update in sent)
             self._read_from = (spec, norm, sent)
         return self._updates
+
+    def clear(self) -> None:
+        """Free the memory of the updates."""
+        self._read_from = None
+        self._updates = ()

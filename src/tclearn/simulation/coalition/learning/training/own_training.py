@@ -12,7 +12,8 @@ from ...workers import Pending
 from ..attacks.hiding import Turn
 from ..attacks.poisoning import Poisoning
 from ..norms import Norm
-from .batch_training import BatchTraining, TrainingResult
+from .batch_training import BatchTraining
+from .training_result import TrainingResult
 
 
 class OwnTraining:
