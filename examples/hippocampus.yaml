@@ -15,6 +15,7 @@ hospitals: 4
 
 data:
   source: Task04_Hippocampus/
+  patient: each-row          # the files do not say which two volumes are of one person
   image_size: [32, 48, 32]   # cuts off a few labelled voxels, and takes less than half the time
   global_fraction: 16 %
   test_fraction: 20 %

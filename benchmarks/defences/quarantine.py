@@ -15,7 +15,8 @@ from .step_limit import quarantines_faulty, run
 
 _FIRST_SEED: Final = 88_001
 _POOLED: Final = (
-    "data={label: disease, columns: {drop: [site]}, test: {fold: test}, prepare: {impute: mean}}"
+    "data={label: disease, patient: each-row, columns: {drop: [site]}, "
+    "test: {fold: test}, prepare: {impute: mean}}"
 )
 CASES: Final = {
     "4 sites, 16 rounds": ("rounds=16",),

@@ -50,7 +50,7 @@ def main() -> None:
             "scenario": "image-memory",
             "hospitals": 4,
             "rounds": 1,
-            "data": {"source": "images/"},
+            "data": {"source": "images/", "patient": "each-row"},
             "model": {"kind": "model.py"},
             "training": {"scheme": "fedavg", "epochs": 1, "baselines": "none"},
             "validation": {"batch_size": 8},

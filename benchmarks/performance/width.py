@@ -98,7 +98,12 @@ def list_uses(checkout: Path, folder: Path, scale: int) -> Iterator[Use]:
         "protocol": "pbft",
         "rounds": 6,
         "model": "logistic",
-        "data": {"source": small, "label": "outcome", "columns": {"drop": ["site"]}},
+        "data": {
+            "source": small,
+            "label": "outcome",
+            "patient": "each-row",
+            "columns": {"drop": ["site"]},
+        },
         "training": {"scheme": "fedavg", "steps": 10, "batch_size": 64},
         "proof": {"norm_bound": 10},
         "validation": {"score": "likelihood"},
@@ -153,7 +158,14 @@ def list_uses(checkout: Path, folder: Path, scale: int) -> Iterator[Use]:
 
     reading = after_run(call("pandas.read_csv"))
     yield Use("predict", after_run(call("model.predict")), "pandas.read_csv", (reading,))
-    checking = command("data", "check", large, "--set=data.label=outcome", "--set=data.site=site")
+    checking = command(
+        "data",
+        "check",
+        large,
+        "--set=data.label=outcome",
+        "--set=data.site=site",
+        "--set=data.patient=each-row",
+    )
     describing = program(f"import pandas; pandas.read_csv({large!r}).describe(include='all')")
     yield Use("data check", checking, "read_csv and describe", (describing,))
 

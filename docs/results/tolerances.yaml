@@ -12,9 +12,9 @@ scenario:
 sweep:
   table:
     breast cancer: {data.source: breast-cancer}
-    heart: {hospitals: by-site, data: {source: heart.csv, label: disease, site: site, columns: {drop: [fold]}}}
-    GLOW: {hospitals: by-site, data: {source: glow.csv, label: FRACTURE, site: SITE_ID, columns: {drop: [SUB_ID, PHY_ID]}}}
-    burns: {data: {source: burn.csv, label: DEATH, columns: {drop: [ID, FACILITY]}}}
+    heart: {hospitals: by-site, data: {source: heart.csv, label: disease, patient: each-row, site: site, columns: {drop: [fold]}}}
+    GLOW: {hospitals: by-site, data: {source: glow.csv, label: FRACTURE, patient: each-row, site: SITE_ID, columns: {drop: [SUB_ID, PHY_ID]}}}
+    burns: {data: {source: burn.csv, label: DEATH, patient: each-row, columns: {drop: [ID, FACILITY]}}}
   training.scheme: [sequential, fedavg]
   attack:
     none: {}

@@ -162,7 +162,7 @@ class Dataset:
     remarks: tuple[str, ...] = ()
     """Warnings about input that was skipped in the files."""
     findings: tuple[Finding, ...] = field(default=(), kw_only=True)
-    """What was noticed while the files were read, and may stop `data check`."""
+    """What was noticed while the files were read, and may stop `data check` or a run."""
     marker_remarks: tuple[str, ...] = field(default=(), kw_only=True)
     """The remarks on missing values. They quote no patient's cell, so results can store them."""
     rules: Mapping[int, ColumnRule] = field(default_factory=dict)

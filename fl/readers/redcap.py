@@ -34,7 +34,9 @@ def find_bookkeeping(table: Table) -> list[str]:
     return [
         name
         for name, key in keys.items()
-        if _OWN_NAME.fullmatch(key) or (is_export and key == "event name") or name in statuses
+        if _OWN_NAME.fullmatch(key)
+        or (is_export and key in ("event name", "record id"))
+        or name in statuses
     ]
 
 

@@ -27,6 +27,7 @@ training: {learning_rate: 0.1}
 data:
   source: visits.csv
   label: ill
+  patient: each-row
   missing: {values: ['', -9], where: {chol: 0, ward: unknown}}
   columns: {categories: [smoker, icd, snomed, ward], units: {weight: kg}, limits: [crp]}
 """
@@ -105,7 +106,7 @@ def test_a_visit_stored_before_the_model_is_read_by_it_or_gets_no_score(tmp_path
     monkeypatch.chdir(tmp_path)
     frame = write_visits(tmp_path, 3)[["smoker", "chol", "ill"]]
     frame.to_csv("visits.csv", index=False)
-    data = "{source: visits.csv, label: ill, missing: {values: ['', -9]}}"
+    data = "{source: visits.csv, label: ill, patient: each-row, missing: {values: ['', -9]}}"
     model = tclearn.run(
         "a.yaml", "run", settings=["data={}", f"data={data}", "data.columns.categories=[smoker]"]
     ).model()

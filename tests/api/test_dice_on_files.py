@@ -18,7 +18,7 @@ rounds: 2
 hospitals: 2
 signature: Ed25519
 task: segmentation
-data: {{source: scans/, image_size: {size}, test_fraction: 30 %}}
+data: {{source: scans/, patient: each-row, image_size: {size}, test_fraction: 30 %}}
 model: {{kind: unet, channels: [4]}}
 training: {{scheme: fedavg, optimizer: adam, learning_rate: 0.05, steps: 15, baselines: none}}
 """

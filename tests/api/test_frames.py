@@ -15,6 +15,7 @@ from tests.support.study_files import load
 pytestmark = pytest.mark.slow
 
 SCENARIO = {"rounds": 1, "hospitals": 4, "model": "logistic", "signature": "Ed25519"}
+SCENARIO |= {"data": {"source": "replaced.csv", "label": "ill", "test": {"split": ["test"]}}}
 STUDY = {"scenario": SCENARIO, "question": {"kind": "mean", "of": "test_score"}, "replications": 1}
 
 
@@ -23,13 +24,15 @@ def frame(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(measuring, "open_engine", lambda *_: nullcontext(Here()))
     monkeypatch.setattr("tclearn.studies.running.open_engine", lambda *_: nullcontext(Here()))
-    marker = np.random.default_rng(1).normal(size=300)
+    marker, noise = np.random.default_rng(1).normal(size=(2, 300))
     columns = {"clinic": ["east", "west"] * 150, "split": ["train"] * 230 + ["test"] * 70}
-    return pd.DataFrame({"marker": marker, "ill": marker > 0, **columns})
+    return pd.DataFrame({"marker": marker, "ill": marker + noise > 0, **columns})
 
 
 def test_a_threshold_has_the_sites_and_the_test_set_of_the_frame(frame):
-    result = tclearn.threshold(SCENARIO, data=frame, label="ill", site="clinic", quick=True)
+    result = tclearn.threshold(
+        SCENARIO, data=frame, label="ill", patient="each-row", site="clinic", quick=True
+    )
     assert result.scenario.hospitals == ("east", "west")
     assert (result.scores.test_set.origin, result.scores.test_set.patients) == ("given", 70)
 
@@ -39,7 +42,9 @@ def test_the_base_of_a_study_gets_the_sites_and_the_test_set_of_the_frame(frame)
         "scenario: a\nfaults: [{kind: poison, hospital: last, attack: nan}]"
     )
     study = {**STUDY, "base": "base.yaml"}
-    results = tclearn.study(study, "out", data=frame, label="ill", site="clinic")
+    results = tclearn.study(
+        study, "out", data=frame, label="ill", patient="each-row", site="clinic"
+    )
     assert len(results.replications) == 1
     data = load("out/study.yaml").scenario["data"]
     assert (data["partition"], data["test"]) == ("by-site", {"split": ["test"]})
@@ -47,7 +52,9 @@ def test_the_base_of_a_study_gets_the_sites_and_the_test_set_of_the_frame(frame)
 
 def test_settings_overrule_what_the_frame_implies(frame):
     settings = {"hospitals": 3, "data.partition": "iid"}
-    tclearn.study(STUDY, "out", data=frame, label="ill", site="clinic", settings=settings)
+    tclearn.study(
+        STUDY, "out", data=frame, label="ill", patient="each-row", site="clinic", settings=settings
+    )
     assert load("out/study.yaml").scenario["data"]["partition"] == "iid"
 
 
@@ -63,34 +70,25 @@ def test_a_mapping_of_data_settings_acts_like_its_dotted_keys(frame, keys):
     rows = frame.index
     ids = pd.Index([f"P{row}" for row in rows // 2], name="mrn")
     frame = frame.assign(grade=np.where(rows % 9, rows % 3, np.nan)).set_axis(ids)
-    if "patient" not in keys:
-        keys = {**keys, "confirmed": ["mrn"]}
     dotted = {f"data.{key}": value for key, value in keys.items()}
     first, second = (
-        tclearn.run(SCENARIO, data=frame, label="ill", settings=settings).scenario.data
+        tclearn.run(
+            SCENARIO, data=frame, label="ill", patient="each-row", settings=settings
+        ).scenario.data
         for settings in ({"data": keys}, dotted)
     )
     assert first.model_dump(exclude={"source"}) == second.model_dump(exclude={"source"})
     assert "clinic" in first.columns.categories
 
 
-def test_no_axis_makes_the_index_a_feature(frame):
-    frame = frame.assign(age=frame.index % 50).set_axis(pd.Index([1, *range(1, 300)], name="mrn"))
-    call = {"data": frame, "label": "ill", "settings": {"data.missing.drop_rows": ["ill"]}}
-    with pytest.raises(tclearn.Error, match="index 'mrn'"):
-        tclearn.study({**STUDY, "sweep": {"data.columns.drop": [["mrn"], ["age"]]}}, **call)
-    study = {**STUDY, "sweep": {"data.columns.drop": [["mrn"], ["MRN", "age"]]}}
-    assert len(tclearn.study(study, **call).replications) == 2
-
-
 def test_a_study_resumes_only_with_its_frame_and_overwrites_no_table(frame):
     Path("out.csv").write_text("mine")
     for _ in range(2):
-        tclearn.study(STUDY, "out", data=frame, label="ill")
+        tclearn.study(STUDY, "out", data=frame, label="ill", patient="each-row")
     tables = {file.name: file.read_bytes() for file in Path().glob("*.csv")}
     assert (tables.keys(), tables["out.csv"]) == ({"out.csv", "out-2.csv"}, b"mine")
     with pytest.raises(tclearn.Error, match="another study") as refusal:
-        tclearn.study(STUDY, "out", data=frame[1:], label="ill")
+        tclearn.study(STUDY, "out", data=frame[1:], label="ill", patient="each-row")
     assert "study.yaml" not in str(refusal.value), "that file names the earlier frame"
     assert Path("out-2.csv").read_bytes() == tables["out-2.csv"]
 
@@ -98,7 +96,7 @@ def test_a_study_resumes_only_with_its_frame_and_overwrites_no_table(frame):
 @pytest.mark.parametrize("study", ["two-thirds", {**STUDY, "sweep": {"data": ["digits"]}}])
 def test_a_study_that_would_ignore_the_frame_is_refused(study, frame):
     with pytest.raises(tclearn.Error, match="omit 'data'"):
-        tclearn.study(study, data=frame, label="ill")
+        tclearn.study(study, data=frame, label="ill", patient="each-row")
 
 
 def test_a_label_without_a_frame_is_not_ignored_silently(tmp_path, capfd):

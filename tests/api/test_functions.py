@@ -63,9 +63,9 @@ def test_settings_are_keys_and_values_or_words() -> None:
 
 def test_a_frame_is_learned_from_and_kept_beside_its_run() -> None:
     marker = np.linspace(-1, 1, 200)
-    frame = pd.DataFrame({"marker": marker, "ill": marker > 0})
+    frame = pd.DataFrame({"marker": marker, "ill": marker + np.resize([-0.5, 0.5], 200) > 0})
     for name in ("runs/small", "runs/small-2"):
-        run = tclearn.run(SMALL, data=frame, label="ill")
+        run = tclearn.run(SMALL, data=frame, label="ill", patient="each-row")
         assert (run.path.as_posix(), Path(f"{name}.csv").is_file()) == (name, True)
     assert run.summary["repeat"] == "tclearn run scenario.yaml"
 
@@ -140,7 +140,8 @@ def test_the_trained_model_takes_patients_as_they_were_measured() -> None:
         }
     )
     settings = {"rounds": 3, "data.test_fraction": "20 %", "training.learning_rate": 0.1}
-    run = tclearn.run(SMALL, data=frame, label="ill", settings=settings)
+    settings["data.confirmed"] = "marker"
+    run = tclearn.run(SMALL, data=frame, label="ill", patient="each-row", settings=settings)
     model = run.model()
     assert isinstance(model, torch.nn.Module)
     found = model(model.tensor(frame)).argmax(1).numpy()

@@ -26,7 +26,8 @@ def train(folder, data, **keys):
     training = {"scheme": "fedavg", "baselines": "none", "optimizer": "adam", "batch_size": 2}
     scenario = {"scenario": "s", "hospitals": 1, "rounds": 1, "signature": "Ed25519"}
     scenario |= {"training": training | {"learning_rate": 0.01}, "validation": {"checks": []}}
-    run = tclearn.run({**scenario, "data": data, **keys}, folder / "run")
+    settings = ["data.patient=each-row"]
+    run = tclearn.run({**scenario, "data": data, **keys}, folder / "run", settings=settings)
     return run.model(), pd.read_csv(folder / "run/test-set/predictions.csv")
 
 
@@ -65,7 +66,7 @@ def test_a_table_of_paths_is_predicted_and_other_kinds_of_image_are_refused(tmp_
     paths = [save_image(tmp_path / str(number), "grey", number) for number in range(COUNT)]
     frame = pd.DataFrame({"file": [path.name for path in paths], "y": np.arange(COUNT) % 2})
     frame.to_csv(tmp_path / "t.csv", index=False)
-    data = {"source": str(tmp_path / "t.csv"), "image": "file", "label": "y"}
+    data = {"source": str(tmp_path / "t.csv"), "image": "file", "label": "y", "patient": "each-row"}
     model, stored = train(tmp_path, data, model="logistic")
     for given in (tmp_path / "t.csv", frame.assign(file=paths)):
         risks = model.predict(given).numpy()[stored.row - 1, 1]

@@ -48,7 +48,7 @@ def run(frame, data, **settings):
 
 @pytest.mark.slow
 def test_a_model_and_its_export_outlive_the_training_file(frame):
-    data = {"targets": ["crp"], "columns": {"categories": ["ward"]}}
+    data = {"targets": ["crp"], "patient": "each-row", "columns": {"categories": ["ward"]}}
     result = run(frame, data, task="regression")
     stored = Path("run", STORED)
     content = stored.read_bytes()
@@ -77,7 +77,12 @@ def test_a_model_and_its_export_outlive_the_training_file(frame):
 @pytest.mark.parametrize("scale", [True, False])
 def test_a_first_gap_gets_the_declared_replacement(frame, scale):
     frame["ward"] = np.resize(["public", "own", "own"], COUNT)
-    data = {"label": "y", "global": {"ward": "public"}, "prepare": {"scale": scale}}
+    data = {
+        "label": "y",
+        "patient": "each-row",
+        "global": {"ward": "public"},
+        "prepare": {"scale": scale},
+    }
     model = run(frame, data).model()
     model.model = torch.nn.Identity()
     with_gap, with_median = model(model.tensor({"crp": [None, frame.crp[::3].median()]}))
@@ -109,7 +114,9 @@ def test_settings_add_to_the_types_of_a_frame(frame):
     columns = {"categories": ["stage"], "drop": ["seen"], "units": {"weight": "kg"}}
     settings = {f"data.columns.{key}": value for key, value in columns.items()}
     settings |= {"data.missing.values": [-9], "data.columns.limits": ["dose"], "data.decimal": ","}
-    model = tclearn.run("s.yaml", "run", data=frame, label="y", settings=settings).model()
+    model = tclearn.run(
+        "s.yaml", "run", data=frame, label="y", patient="each-row", settings=settings
+    ).model()
     assert sorted(model.categories) == ["note", "stage", "ward"]
     assert sorted(model.categories["stage"]) == ["1", "2"]
     assert 0.01 < model.preprocessing["features"][-1]["mean"] < 1.562
@@ -118,23 +125,34 @@ def test_settings_add_to_the_types_of_a_frame(frame):
 
 def test_a_refused_run_leaves_no_copy_of_its_frame(frame):
     with pytest.raises(tclearn.Error):
-        tclearn.run("s.yaml", "run", data=frame, label="y", settings={"hospitals": 50})
+        tclearn.run(
+            "s.yaml", "run", data=frame, label="y", patient="each-row", settings={"hospitals": 50}
+        )
     assert not Path("run.csv").exists()
 
 
 @pytest.mark.slow
 def test_commands_take_odd_names_and_skip_a_frame_beside_the_runs(frame):
-    tclearn.run("s.yaml", "runs/a", data=frame.drop(columns="ward"), label="y")
+    tclearn.run("s.yaml", "runs/a", data=frame.drop(columns="ward"), label="y", patient="each-row")
     Path("cohort #2.csv").write_bytes(Path("runs/a.csv").read_bytes())
-    options = ("--data", "cohort #2.csv", "--set", "data.label=y", "--out", "runs/b")
+    options = (
+        "--data",
+        "cohort #2.csv",
+        "--set",
+        "data={label: y, patient: each-row}",
+        "--out",
+        "runs/b",
+    )
     assert called("run", "s.yaml", *options)[0] == 0
     assert called("compare", *sorted(Path("runs").iterdir()))[0] == 0
 
 
 @pytest.mark.slow
 def test_an_export_has_its_cut_off_without_the_training_file(frame):
-    frame["y"] = (frame.crp > 5).astype(int)
-    result = run(frame, {"label": "y", "columns": {"drop": ["ward"]}}, rounds=2)
+    frame["y"] = ((frame.crp > 5) ^ (frame.index % 7 == 0)).astype(int)
+    result = run(
+        frame, {"label": "y", "patient": "each-row", "columns": {"drop": ["ward"]}}, rounds=2
+    )
 
     def export(name, *options):
         _, out, _ = called("export-model", "run", "--out", name, "--json", *options)
@@ -151,7 +169,7 @@ def test_an_export_has_its_cut_off_without_the_training_file(frame):
 
 @pytest.mark.slow
 def test_a_refused_prediction_advises_no_key_of_a_scenario(frame):
-    model = run(frame, {"label": "y", "columns": {"drop": ["ward"]}}).model()
+    model = run(frame, {"label": "y", "patient": "each-row", "columns": {"drop": ["ward"]}}).model()
     for cell in ("NA", "<0.1", "3 mg", "2024-01-31", "high"):
         Path("new.csv").write_text(f"crp,ward\n1.5,a\n{cell},b\n")
         with pytest.raises(tclearn.DataError, match=r"line 3, column 'crp'.*leave it empty"):
@@ -170,7 +188,12 @@ def test_a_refused_prediction_advises_no_key_of_a_scenario(frame):
 def test_new_rows_are_unicode_or_in_the_encoding_of_the_training_data(frame, trained_on):
     frame = frame.replace("north", "Liège")
     frame.to_csv("t.csv", index=False, encoding=trained_on)
-    data = {"source": "t.csv", "label": "y", "columns": {"categories": ["ward"]}}
+    data = {
+        "source": "t.csv",
+        "label": "y",
+        "patient": "each-row",
+        "columns": {"categories": ["ward"]},
+    }
     model = tclearn.run("s.yaml", settings={"data": {**data, "encoding": trained_on}}).model()
     for rows in (frame, frame[frame["ward"] == "south"]):  # the second is plain ASCII
         for encoding in (trained_on, "utf-8", "utf-8-sig", "utf-32"):
@@ -180,7 +203,12 @@ def test_new_rows_are_unicode_or_in_the_encoding_of_the_training_data(frame, tra
 
 def test_a_code_that_equals_a_marker_as_a_number_stays_a_category(frame):
     frame["ward"] = ["4.1", *np.resize(["99.9", "99.90", "5.1"], COUNT - 1)]
-    data = {"label": "y", "columns": {"categories": ["ward"]}, "missing": {"values": ["99.9"]}}
+    data = {
+        "label": "y",
+        "patient": "each-row",
+        "columns": {"categories": ["ward"]},
+        "missing": {"values": ["99.9"]},
+    }
     model = run(frame, data).model()
     assert model.categories["ward"] == {"5.1": 0, "99.90": 1}  # 99.9 is no code of a category
     model.model = torch.nn.Identity()
@@ -190,7 +218,7 @@ def test_a_code_that_equals_a_marker_as_a_number_stays_a_category(frame):
 
 
 def test_a_patient_may_have_truths_as_text_and_numbers_as_arrays(frame):
-    model = run(frame.assign(ward=frame.y), {"label": "y"}).model()
+    model = run(frame.assign(ward=frame.index % 2), {"label": "y", "patient": "each-row"}).model()
     assert model.tensor({"crp": torch.tensor(1.5), "ward": "TRUE"}).tolist() == [[1.5, 1]]
     with pytest.raises(tclearn.DataError, match="found a list"):
         model.tensor([{"crp": 1.5, "ward": 1}])

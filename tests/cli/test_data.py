@@ -37,7 +37,7 @@ def test_a_table_of_centres_with_gaps_runs(tmp_path: Path) -> None:
         for row, site in enumerate(sites)
     )
     written(tmp_path, ["site,age,dose,status", *rows], "centres.csv")
-    source = ("source: centres.csv", "label: status", "site: site")
+    source = ("source: centres.csv", "label: status", "site: site", "patient: each-row")
     status, _, err = called("data", "check", scenario(tmp_path, *source))
     assert status == 2
     assert 'the cell is empty; add "" to data.missing.values to have it imputed' in err

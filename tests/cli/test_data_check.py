@@ -10,13 +10,15 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import ScenarioError
-from tclearn.fl.data.advice.column_warnings import examine_numbers
+from tclearn.fl.data import Dataset
+from tclearn.fl.data.advice.column_warnings import remark_on_features
 from tclearn.loading.scenario import load
 from tests.support.program import called
 from tests.support.tables import written
 
 CHANCE = np.random.default_rng(5)
 COUNT = 240
+ROLES = {"label": "outcome", "site": "site", "patient": "patient_id"}
 ODD = ["ward", "age", "glucose", "discharged_dead"]
 """The columns of `clinics` that get a declaration or a stop, unless they are confirmed."""
 
@@ -53,7 +55,8 @@ def table(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def found(table: Path) -> dict[str, Any]:
-    status, out, err = called("data", "check", table, "--json", "--set", f"data.confirmed={ODD}")
+    options = [f"--set=data.{key}={value}" for key, value in {**ROLES, "confirmed": ODD}.items()]
+    status, out, err = called("data", "check", table, "--json", *options)
     assert (status, err) == (0, "")
     result: dict[str, Any] = json.loads(out)
     return result
@@ -86,19 +89,12 @@ def test_each_column_has_its_role_kind_values_and_gaps(found: dict[str, Any]) ->
         ("ward", "'SURGERY', 'Surgery' differ in spelling only"),
         ("age", "is 999 in 8 rows, far from all others"),
         ("glucose", "18 times as large at 'Hôpital Évry'"),
-        ("smoker", "Hôpital Évry writes 'yes', and the others write '0', '1'"),
         ("discharged_dead", "alone predicts the outcome for 100.0 % of the rows"),
     ],
 )
 def test_what_looks_odd_is_a_remark(found: dict[str, Any], column: str, remark: str) -> None:
     (entry,) = [each for each in found["columns"] if each["name"] == column]
     assert any(remark in each for each in entry["remarks"]), entry["remarks"]
-
-
-def test_an_id_among_the_features_is_a_remark(tmp_path: Path) -> None:
-    lines = ["case_no,x,y", *(f"{(row * 7) % 48},{row / 7},{row % 2}" for row in range(48))]
-    given = tclearn.check(written(tmp_path, lines, "x.csv"), label="y", patient="x")
-    assert "case_no: is a different number in each row: an id? drop it" in given.remarks
 
 
 @pytest.mark.slow
@@ -112,7 +108,7 @@ def test_the_first_scenario_of_a_table_runs(table: Path, found: dict[str, Any]) 
     status, out, err = called("run", path, "--out", table.with_name("run"), "--json")
     assert status == 0, err
     assert "data: 8 rows without 'outcome' are left out" in err
-    assert "data: smoker: Hôpital Évry writes 'yes'" in err
+    assert "data: 232 rows of 232 patients" in err
     assert json.loads(out)["replicas"].keys() == set(scenario.hospitals)
     status, out, _ = called("data", "check", path)
     assert status == 0
@@ -127,7 +123,7 @@ def test_a_frame_is_described_and_learned_from_as_what_it_is(tmp_path: Path) -> 
     frame["seen"] = pd.Timestamp("2024-01-05")
     frame["marker"] = CHANCE.normal(size=COUNT).round(3).astype(str)
     frame["flag"] = pd.array(np.repeat([True, False, None], COUNT // 3), dtype="boolean")
-    seen = tclearn.check(frame, site="site", settings={"data.confirmed": "glucose"})
+    seen = tclearn.check(frame, **ROLES, settings={"data.confirmed": "glucose"})
     assert seen.columns.loc["marker", "kind"] == "numbers"
     assert seen.columns.loc["flag", "missing"] == COUNT // 3
     assert seen.scenario.startswith(
@@ -136,7 +132,7 @@ def test_a_frame_is_described_and_learned_from_as_what_it_is(tmp_path: Path) -> 
     )
     assert ">marker<" in seen._repr_html_()
     assert "glucose: is about 18 times" in repr(seen)
-    few = ["rounds=1", "signature=Ed25519"]
+    few = ["rounds=1", "signature=Ed25519", f"data.confirmed={ODD}"]
     columns = {"label": "outcome", "site": "site", "patient": "patient_id"}
     with pytest.raises(ScenarioError, match="the column 'seen' holds dates; leave it out, or turn"):
         tclearn.run("fedavg", tmp_path / "run", data=frame, settings=few, **columns)
@@ -227,20 +223,6 @@ def test_a_misnamed_later_key_is_refused() -> None:
         later_keys({DataSection: {"expert_fraction_ppm": 0}})
 
 
-def test_roles_are_found_in_a_wide_table_with_misleading_names():
-    frame = pd.DataFrame(CHANCE.normal(size=(COUNT, 20))).add_prefix("x")
-    frame["patient_age"] = CHANCE.integers(20, 90, COUNT)
-    frame["hospital_days"] = CHANCE.integers(1, 4, COUNT)
-    frame["Hôpital"] = ["a", "b"] * (COUNT // 2)
-    frame["died"] = ["yes", "1", "no", "0"] * (COUNT // 4)
-    frame["nothing"] = np.nan
-    seen = tclearn.check(frame)
-    roles = seen.columns["role"]
-    expected = {"Hôpital": "site", "died": "outcome", "nothing": "dropped"}
-    assert dict(roles[roles != "feature"]) == expected
-    assert "died: a writes 'yes', 'no', and the others write '0', '1'" in seen.remarks
-
-
 @pytest.mark.slow
 def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -248,7 +230,9 @@ def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
     frame["mixed"] = [1.5, "n/a", 2] * (COUNT // 3)
     frame["band"] = pd.cut(frame["stage"], 2)
     frame["=risk"] = np.repeat(["=1+1", "@home", "-3"], COUNT // 3)
-    call = tclearn.check(frame, settings={"rounds": 1, "data.confirmed": "glucose"}).scenario
+    call = tclearn.check(
+        frame, **ROLES, settings={"rounds": 1, "data.confirmed": "glucose"}
+    ).scenario
     model = eval(call, {"tclearn": tclearn, "frame": frame}).model()  # noqa: S307 (our own text)
     assert model.categories.keys() == {"ward", "smoker", "band", "=risk"}
     assert model.categories["=risk"].keys() == {"=1+1", "@home", "-3"}
@@ -267,6 +251,7 @@ def test_the_call_proposed_for_an_untidy_frame_runs(tmp_path, monkeypatch):
 )
 def test_a_few_impossible_values_are_remarked_on(extra, reached):
     ages = np.append(np.random.default_rng(1).integers(18, 95, 500), extra).astype(float)
-    remarks = [remark.text for remark in examine_numbers("age", ages, {})]
+    dataset = Dataset("ages", ages[:, None], np.arange(len(ages)) % 2, ("age",), ("0", "1"))
+    remarks = [remark.text for remark in remark_on_features(dataset)]
     assert len(remarks) == (reached is not None)
     assert all(reached in remark for remark in remarks)

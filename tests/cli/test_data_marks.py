@@ -93,7 +93,12 @@ def test_a_detached_seal_names_the_line(place: Path) -> None:
     _, out, _ = called("data", "seal", file, "--key", place / "k", "--json")
     signer = json.loads(out)["signer"]
     assert called("data", "check-seal", file, "--signer", signer)[0] == 0
-    settings = (f"data.source={file}", "data.label=malignant", f"data.signer={signer}")
+    settings = (
+        f"data.source={file}",
+        "data.label=malignant",
+        "data.patient=each-row",
+        f"data.signer={signer}",
+    )
     learned = ("data", "check", "quickstart", *(x for each in settings for x in ("--set", each)))
     assert called(*learned)[0] == 0
     file.write_bytes(file.read_bytes().replace(b"17.99", b"17.98", 1))

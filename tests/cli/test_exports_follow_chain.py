@@ -161,7 +161,14 @@ def test_a_watermark_of_a_private_model_depends_on_no_hospitals_rows(tmp_path, m
 def test_a_model_whose_noise_follows_from_the_seed_gets_a_warning(tmp_path, settings, is_exposed):
     scenario = {"rounds": 1, "hospitals": 4, "model": "mlp", "training": {"baselines": "none"}}
     frame = draw_patients(600, log_odds=0)
-    api.run(scenario, tmp_path / "run", data=frame, label="outcome", settings=settings)
+    api.run(
+        scenario,
+        tmp_path / "run",
+        data=frame,
+        label="outcome",
+        patient="each-row",
+        settings=settings,
+    )
     for line in ("export-model run", f"{EMBED} hospital-1"):
         done = tclearn(*line.split(), cwd=tmp_path)
         assert (done.returncode, "secrets=random" in done.stderr) == (0, is_exposed)

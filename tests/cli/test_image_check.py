@@ -25,7 +25,7 @@ def in_own_folder(tmp_path, monkeypatch):
 
 
 def check(*words):
-    status, out, err = called("data", "check", *words)
+    status, out, err = called("data", "check", *words, "--set", "data.patient=each-row")
     assert (status, err) == (0, "")
     return out
 
@@ -86,7 +86,9 @@ def test_the_sheet_shows_the_labelled_slice_with_anterior_at_the_top(tmp_path):
 @windows_lacks("names of folders with < and >")
 def test_the_sheet_has_each_site_and_class_at_the_size_of_the_model(tmp_path):
     class_folders(tmp_path / "scans", ["<b>north", "south"])
-    page, pictures = sheet(tmp_path, "scans", "--set", "data.image_size=[6,4]")
+    page, pictures = sheet(
+        tmp_path, "scans", "--set", "data={image_size: [6,4], label.positive: ill}"
+    )
     assert re.findall(r"<h3>(\w+): 4 of 12", page) == ["healthy", "ill"] * 2
     assert [each.shape for each in pictures] == [(6, 4, 3)] * 16
     assert "<b>" not in page

@@ -13,6 +13,7 @@ from tclearn.loading.data import read_data, split_cohort
 from tclearn.loading.scenario import load, scenario_digest
 from tests.support.image_files import class_folders, decathlon, save_picture
 from tests.support.program import called
+from tests.support.roles import ROLES
 
 pytestmark = pytest.mark.slow
 
@@ -54,7 +55,16 @@ def table_of_volumes(folder):
 
 
 def propose(source):
-    status, out, err = called("data", "check", source.name, "--json")
+    settings = ["data.patient=each-row"]
+    if source.name == "scans":
+        settings.append("data.label.positive=ill")
+    elif source.suffix == ".csv" and source.read_text().startswith("file"):
+        settings.append("data={label: {column: diagnosis, positive: ill}, site: hospital}")
+    elif source.suffix == ".csv":
+        settings.append("data.mask=label")
+    status, out, err = called(
+        "data", "check", source.name, "--json", *(f"--set={s}" for s in settings)
+    )
     assert (status, err) == (0, "")
     path = source.parent / "mine.yaml"
     path.write_text(json.loads(out)["scenario"])
@@ -119,14 +129,14 @@ def test_large_pictures_get_a_smaller_size_proposed(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for number in range(40):
         pixels = np.full((300, 600), number, np.uint8)
-        save_picture(tmp_path / "scans" / "ab"[number % 2] / f"{number}.png", pixels)
+        save_picture(tmp_path / "scans" / ("ill", "well")[number % 2] / f"{number}.png", pixels)
     assert load(propose(tmp_path / "scans")).data.image_size == (128, 256)
 
 
 def test_a_table_of_measurements_may_name_images_that_are_not_there(tmp_path):
     rows = [f"{row}.png,{row * 7 % 53},{row % 2}" for row in range(100)]
     (tmp_path / "x.csv").write_text("\n".join(["file,volume,outcome", *rows]))
-    status, out, _ = called("data", "check", tmp_path / "x.csv", "--json")
+    status, out, _ = called("data", "check", tmp_path / "x.csv", *ROLES, "--json")
     assert (status, json.loads(out)["features"]) == (0, 1)
     assert "the images are not used: " in json.loads(out)["remarks"][-1]
 
@@ -140,8 +150,11 @@ def test_a_table_of_measurements_may_name_images_that_are_not_there(tmp_path):
         ("{source: scans, label: x}", "data.label: applies to a table only"),
         ("{source: {a: scans, b: cases.csv}}", "expected a folder, as at the other sites"),
         ("{source: cases.csv, mask: file}", "data.image: missing"),
-        ("{source: cases.csv, image: fle, label: diagnosis}", "did you mean 'file'?"),
-        ("{source: cases.csv, image: age, label: diagnosis}", "expected a path that ends in"),
+        ("{source: cases.csv, image: fle, label: diagnosis, patient: age}", "did you mean 'file'?"),
+        (
+            "{source: cases.csv, image: age, label: diagnosis, patient: file}",
+            "expected a path that ends in",
+        ),
         ("{source: scanners, image_size: [8, 8]}", "data.image_size: applies to a folder"),
         ("{prepare: {normalise: image}}", "breast-cancer has no images"),
         (f"{{source: scans, sha256: {'a' * 64}}}", "data.sha256: expected aaa"),

@@ -73,7 +73,9 @@ def test_a_signal_while_the_data_load_leaves_nothing(
     table = tmp_path / "ward.csv"
     row = ",".join("0.123456789" for _ in range(40))
     table.write_text(f"{','.join(f'x{each}' for each in range(40))},y\n" + f"{row},0\n" * 50_000)
-    (tmp_path / "x.yaml").write_text("scenario: x\ndata: {source: ward.csv, label: y}\n")
+    (tmp_path / "x.yaml").write_text(
+        "scenario: x\ndata: {source: ward.csv, label: y, patient: each-row}\n"
+    )
     process = started("run", "x.yaml", "--json", cwd=tmp_path)
     files = Path(f"/proc/{process.pid}/fd")
     while not any(_leads_to(each, table) for each in files.iterdir()):

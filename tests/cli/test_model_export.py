@@ -43,6 +43,7 @@ training: {baselines: none}
 data:
   source: clinic.csv
   label: outcome
+  patient: each-row
   missing: {values: [""], where: {chol: 0}}
   columns: {categories: [ward, stage]}
 """

@@ -36,7 +36,12 @@ def make_table():
 
 
 def describe(folder, data=(), **keys):
-    section = {"source": str(folder / "table.csv"), "label": "outcome", "site": "site"}
+    section = {
+        "source": str(folder / "table.csv"),
+        "label": "outcome",
+        "patient": "each-row",
+        "site": "site",
+    }
     return {
         "scenario": "own",
         "hospitals": "by-site",
@@ -136,7 +141,9 @@ def test_the_seed_gives_equal_hashes_on_request_and_its_noise_is_not_shared(fold
 def test_a_data_frame_is_protected_and_built_in_data_are_not(folder):
     plain = describe(folder) | {"hospitals": 4}
     del plain["data"]
-    framed = api.run(plain, folder / "frame", data=make_table(), label="outcome", workers=1)
+    framed = api.run(
+        plain, folder / "frame", data=make_table(), label="outcome", patient="each-row", workers=1
+    )
     assert (genesis_of(framed.path).keys, is_private(framed.path)) == (KEYS_FROM_SECRET, True)
     built_in = api.run(plain, folder / "built-in", workers=1)
     assert genesis_of(built_in.path).keys == KEYS_FROM_SEED

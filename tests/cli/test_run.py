@@ -242,7 +242,9 @@ def test_a_faulty_table_is_named_with_its_line_and_column(tmp_path: Path, name: 
     lines = ["age,dose,class", *(f"{20 + row},{row / 4},{row % 2}" for row in range(24))]
     spoil(lines)
     (tmp_path / "ward.csv").write_text("\n".join(lines) + "\n")
-    (tmp_path / "x.yaml").write_text("scenario: x\ndata: {source: ward.csv, label: class}\n")
+    (tmp_path / "x.yaml").write_text(
+        "scenario: x\ndata: {source: ward.csv, label: class, patient: each-row}\n"
+    )
     check_refused(tclearn("run", "x.yaml", "--json", cwd=tmp_path), sentence, tmp_path)
 
 

@@ -124,7 +124,7 @@ def test_a_rare_outcome_is_screened_at_the_cut_off_of_its_run(tmp_path, model):
     scenario, out = tmp_path / "rare.yaml", tmp_path / "run"
     scenario.write_text(
         f"{{scenario: rare, hospitals: 2, rounds: 3, model: {model}, screening: {{patients: 20}},"
-        " data: {source: patients.csv, label: ill, test_fraction: 2 %},"
+        " data: {source: patients.csv, label: ill, patient: each-row, test_fraction: 2 %},"
         " training: {scheme: fedavg, baselines: none},"
         " validation: {score: likelihood, report: auroc}}",
         "utf-8",

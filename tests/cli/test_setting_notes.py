@@ -18,6 +18,7 @@ from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.running import run_study
 from tests.support.old_rules import old_rules_allowed
 from tests.support.program import called
+from tests.support.roles import ROLES
 from tests.support.studies import Here
 from tests.support.study_files import load
 
@@ -105,7 +106,9 @@ def frame():
 
 
 def test_a_frame_does_not_learn_from_a_dropped_column(frame):
-    result = tclearn.run("frame-drops-data.yaml", data=frame, label="outcome", workers=1)
+    result = tclearn.run(
+        "frame-drops-data.yaml", data=frame, label="outcome", patient="each-row", workers=1
+    )
     assert result.scenario.data.columns.drop == ("ward_days",)
     assert result.facts.test_score["coalition"] < 750_000
 
@@ -138,15 +141,19 @@ def test_a_frame_gives_the_model_of_its_file(frame):
 
 @pytest.mark.parametrize("settings", [{"data.partition": "iid"}, {"data": {"partition": "iid"}}])
 def test_a_frame_names_the_keys_that_do_not_apply_to_it(frame, settings):
-    scenario = tiny(source="gone.csv", label="y", patient="id", partition="dirichlet", alpha=2.0)
-    result = tclearn.run(scenario, data=frame, label="outcome", settings=settings, workers=1)
+    scenario = tiny(source="gone.csv", label="y", site="clinic", partition="dirichlet", alpha=2.0)
+    result = tclearn.run(
+        scenario, data=frame, label="outcome", patient="each-row", settings=settings, workers=1
+    )
     (note,) = result.facts.notes
-    assert note.startswith("the frame drops data.patient;")
+    assert note.startswith("the frame drops data.site;")
 
 
 def test_a_frame_names_a_dropped_column_that_it_spells_otherwise(frame):
     scenario = tiny(source="gone.csv", label="outcome", columns={"drop": ["ward_day"]})
-    (note,) = tclearn.run(scenario, data=frame, label="outcome", workers=1).facts.notes
+    (note,) = tclearn.run(
+        scenario, data=frame, label="outcome", patient="each-row", workers=1
+    ).facts.notes
     assert note.startswith("data.columns.drop has no effect on 'ward_day'")
     assert "'ward_days'" in note
 
@@ -167,7 +174,7 @@ def test_a_comparison_knows_which_lengths_meant_auto():
 
 
 def test_the_starter_of_a_table_has_no_notes():
-    printed = called("data", "check", "ward.csv")[1]
+    printed = called("data", "check", "ward.csv", *ROLES)[1]
     starter = dedent(re.search(r"(?m)^ *scenario: .*(\n.+)+", printed)[0])
     assert tclearn.run(starter, settings={"rounds": 1}, workers=1).facts.notes is None
 

@@ -9,12 +9,12 @@ import pandas as pd
 import pytest
 
 import tclearn
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
 from tests.support.campaign import thinned, tries
 from tests.support.image_files import describe, save_pairs, save_picture, scans
 from tests.support.outcomes import by_cause, earlier_endpoint, patients
 from tests.support.program import called
+from tests.support.roles import EACH_ROW, check_with_roles
 
 SITES = ("Köln", "Hôpital Évry", "north", "7", "St. Mary's", "no")
 ONE_ROUND = ("rounds=1", "signature=Ed25519", "training.baselines=none", "training.epochs=1")
@@ -36,19 +36,39 @@ def outcomes(days, dead):
     # The sites take turns. With their period, one site would seem to code the grades differently.
     grades = event * np.where(np.arange(len(days)) % 7, 2, 1)
     findings = {"edema": np.where(dead, "1", ""), "effusion": by_cause(days > 400, 1, -1, 0)}
+
+    def survival(time, event, *settings):
+        return [
+            "task=survival",
+            f"data.targets=[{time}, {event}]",
+            *(f"data.{s}" for s in settings),
+        ]
+
     return [
-        ({"outcome": np.where(dead, "yes", "no")}, []),
-        ({"grade": grades}, []),
-        ({"time": days, "status": event + 1}, []),
-        ({"time": days, "status": by_cause(dead, 1, 3, 2)}, ["data.event=1"]),
-        ({"days": days, "censored": ~dead}, []),
-        ({"rtime": earlier, "recur": reached, "dtime": days, "death": event}, []),
-        ({"OS_MONTHS": days / 8, "OS_STATUS": np.where(dead, "1:DECEASED", "0:LIVING")}, []),
-        ({"time": days, "died": np.where(dead, "yes", "")}, []),
-        (registry, []),
+        ({"outcome": np.where(dead, "yes", "no")}, ["data.label=outcome"]),
+        ({"grade": grades}, ["data.label=grade"]),
+        ({"time": days, "status": event + 1}, survival("time", "status", "event=2")),
+        ({"time": days, "status": by_cause(dead, 1, 3, 2)}, survival("time", "status", "event=1")),
+        ({"days": days, "censored": ~dead}, survival("days", "censored", "event='False'")),
+        (
+            {"rtime": earlier, "recur": reached, "dtime": days, "death": event},
+            survival("dtime", "death", "columns.drop=[rtime, recur]"),
+        ),
+        (
+            {"OS_MONTHS": days / 8, "OS_STATUS": np.where(dead, "1:DECEASED", "0:LIVING")},
+            survival("OS_MONTHS", "OS_STATUS", "event='1:DECEASED'"),
+        ),
+        (
+            {"time": days, "died": np.where(dead, "yes", "")},
+            survival("time", "died", "event='yes'", "censored=['']"),
+        ),
+        (
+            registry,
+            survival("days_to_death", "vital_status", "censoring_time=days_to_last_follow_up"),
+        ),
         ({"stay": days / 100}, ["data.label=stay"]),
         ({"stay": days, "cost": 3.5 * days}, ["data.targets=[stay, cost]"]),
-        (findings, ["data.targets=[edema, effusion]"]),
+        (findings, ["data.targets=[edema, effusion]", "data.findings.absent=['', -1]"]),
     ]
 
 
@@ -75,7 +95,8 @@ def write_table(seed, rows=None, site_count=None):
     if rng.random() < 0.5:
         frame.loc[rng.integers(rows, size=3), next(iter(columns))] = "NA"
     frame.to_csv("data.csv", index=False, sep=rng.choice([",", ";", "\t"]))
-    return settings
+    patient = "patient_id" if "patient_id" in frame else "each-row"
+    return [*settings, f"data.patient={patient}", *["data.site=site"] * ("site" in frame)]
 
 
 def flags(settings):
@@ -85,7 +106,7 @@ def flags(settings):
 def write_classes(rng, images, masks, sites):
     for row, pixels in enumerate(images):
         save_picture(Path("scans", sites[row], "ab"[row // 5 % 2], f"{row}.png"), pixels)
-    return ["scans"]
+    return ["scans", *flags([EACH_ROW, "data.label.positive=b"])]
 
 
 def write_pairs(rng, images, masks, sites):
@@ -93,7 +114,7 @@ def write_pairs(rng, images, masks, sites):
     for site in np.unique(sites):
         own = sites == site
         save_pairs(Path("scans", site), *(f"{n}.png" for n in names), images[own], masks[own])
-    return ["scans"]
+    return ["scans", "--set", EACH_ROW]
 
 
 def write_nnunet(rng, images, masks, sites):
@@ -105,7 +126,7 @@ def write_nnunet(rng, images, masks, sites):
         save_pairs(Path("scans"), name, "labelsTr/{}.nii", images + channel, masks)
     labels = {"background": 0, "organ": [1, 2], "tumour": 2, "ignore": 3}
     describe(Path("scans"), labels=labels, channel_names={"0": "CT", "1": "PET"})
-    return ["scans"]
+    return ["scans", "--set", EACH_ROW]
 
 
 def write_arrays(rng, images, masks, sites):
@@ -117,14 +138,14 @@ def write_arrays(rng, images, masks, sites):
 def write_paths(rng, images, masks, sites):
     count = len(images)
     save_pairs(Path(), "a/{}.png", "b/{}.png", images, masks)
-    with_masks = ({"mask": [f"b/{row:02}.png" for row in range(count)]}, [])
+    with_masks = ({"mask": [f"b/{row:02}.png" for row in range(count)]}, ["data.mask=mask"])
     kinds = [with_masks, *outcomes(*patients(rng.integers(100), count)[1:])]
     columns, settings = kinds[rng.integers(len(kinds))]
     columns = {"file": [f"a/{row:02}.png" for row in range(count)], "site": sites, **columns}
     if rng.random() < 0.5:
         columns["split"] = rng.choice(["train", "val", "test"], count, p=[0.7, 0.1, 0.2])
     pd.DataFrame(columns).to_csv("scans.csv", index=False)
-    return ["scans.csv", *flags(settings)]
+    return ["scans.csv", *flags([*settings, EACH_ROW, "data.site=site"])]
 
 
 IMAGE_WRITERS = (write_classes, write_pairs, write_nnunet, write_arrays, write_paths, write_paths)
@@ -178,7 +199,7 @@ COALITIONS = thinned(
 @pytest.mark.parametrize(("kind", "site_count"), COALITIONS)
 def test_every_starter_averages_and_selects_from_four_sites_on(kind, site_count):
     settings = write_table(kind, 400, site_count)
-    scenario = parse(inspect_data_file("data.csv", settings).first_scenario, "starter")
+    scenario = parse(check_with_roles("data.csv", settings).first_scenario, "starter")
     assert (len(scenario.hospitals), scenario.training.scheme) == (site_count, "fedavg")
     assert (scenario.selection is not None) is (site_count == 4)
 
@@ -187,10 +208,13 @@ def test_every_starter_averages_and_selects_from_four_sites_on(kind, site_count)
 def test_the_starter_of_arrays_selects(shape):
     features = np.random.default_rng(0).normal(size=(120, *shape))
     np.savez("rows.npz", features=features, labels=np.arange(120) % 2)
-    scenario = parse(inspect_data_file("rows.npz").first_scenario, "starter")
+    scenario = parse(check_with_roles("rows.npz").first_scenario, "starter")
     assert (scenario.training.scheme, scenario.selection is not None) == ("fedavg", True)
 
 
 def test_the_call_for_a_frame_selects():
     frame, _, dead = patients(sites=SITES[:4])
-    assert "'selection={}'" in tclearn.check(frame.assign(outcome=dead)).scenario
+    assert (
+        "'selection={}'"
+        in tclearn.check(frame.assign(y=dead), label="y", site="site", patient="each-row").scenario
+    )

@@ -11,6 +11,7 @@ import tclearn
 from tclearn.simulation.screening.vault.volunteering import age_columns
 from tests.support.places import ROOT
 from tests.support.program import called
+from tests.support.roles import ROLES
 from tests.support.tables import written
 
 pytestmark = pytest.mark.slow
@@ -20,7 +21,8 @@ COUNT = 120
 
 
 def check(*words):
-    status, out, err = called("data", "check", *map(str, words), "--json")
+    options = () if words[0].suffix == ".yaml" else ROLES
+    status, out, err = called("data", "check", *options, *map(str, words), "--json")
     assert status == 0, err
     return json.loads(out)
 
@@ -38,61 +40,32 @@ def table(folder, **columns):
     return folder / "visits.csv"
 
 
-def test_a_guessed_outcome_is_called_a_guess_beside_the_other_candidates():
-    dictionary = check(CASES / "outcome-guessed-silently" / "visits.csv")
-    assert dictionary["remarks"] == [
-        "the outcome 'stroke' is a guess; data.label chooses another, such as 'heart_disease'"
-    ]
-
-
-@pytest.mark.parametrize(
-    ("names", "outcome", "guess"),
-    [
-        (("Outcome", "sex"), "Outcome", False),
-        (("smoking_status", "age_group", "patient_class", "stroke"), "stroke", True),
-        (("died_in_hospital", "sex"), "died_in_hospital", True),
-        (("label", "outcome"), "outcome", True),
-    ],
-)
-def test_only_a_plain_name_makes_the_outcome_certain(tmp_path, names, outcome, guess):
-    dictionary = check(table(tmp_path, **{name: [0, 1] for name in names}))
-    assert roles(dictionary)[outcome] == "outcome"
-    assert ("is a guess" in str(dictionary["remarks"])) is guess
-
-
 def test_a_named_label_that_cannot_be_split_gets_the_real_reason():
     file = CASES / "label-not-found-though-named" / "visits.csv"
-    _, out, _ = called("data", "check", str(file), "--set", "data.label=grade")
+    _, out, _ = called("data", "check", str(file), *ROLES, "--set", "data.label=grade")
     assert "The class '2' of 'grade' has too few patients" in out
-    assert "No label column" not in out
 
 
-def test_folds_and_phone_numbers_are_proposed_neither_as_features_nor_as_the_outcome(tmp_path):
+def test_folds_and_phone_numbers_are_no_features(tmp_path):
     rng = np.random.default_rng(1)
     file = table(
         tmp_path,
         platelets=rng.integers(150_000, 450_000, COUNT),
         contact=rng.integers(4_700_000_000, 4_800_000_000, COUNT),
-        Tel=rng.integers(100, 999, COUNT),
         owns_phone=[0, 1, 1],
         stroke=[0, 1],
         subset=["Train", "Train", "Test"],
-        cv_fold=range(5),
     )
-    proposed = roles(check(file))
+    proposed = roles(check(file, "--set", "data.label=stroke"))
     features = [name for name, role in proposed.items() if role == "feature"]
     assert (features, proposed["stroke"]) == (["crp", "platelets", "owns_phone"], "outcome")
 
 
-@pytest.mark.parametrize("classes", [("ckd", "notckd"), ("cancer", "healthy"), ("AD", "non-AD")])
-def test_the_proposal_declares_a_positive_class_that_the_alphabet_would_miss(tmp_path, classes):
-    assert f"positive: {classes[0]}}}" in check(table(tmp_path, outcome=classes))["scenario"]
-
-
 def test_a_run_and_its_screening_name_the_positive_class(tmp_path):
     scenario, run = CASES / "ill-class-by-alphabet" / "scenario.yaml", str(tmp_path / "run")
-    _, _, err = called("run", str(scenario), "-q", "--out", run)
-    assert "'notckd' counts as the positive class" in err
+    status, _, err = called("run", str(scenario), "-q", "--out", run)
+    assert (status, "'ckd' or 'notckd'" in err) == (2, True)
+    assert called("run", str(scenario), "--out", run, "--set=data.label.positive=notckd")[0] == 0
     _, out, _ = called("screen", run)
     assert "of 15 patients of class notckd missed" in out
     assert "of 4 patients of class ckd flagged" in out
@@ -138,15 +111,14 @@ def test_a_sheet_is_chosen_by_its_name(tmp_path):
     assert "there is no sheet 'Main'; set data.sheet to one of 'Sheet', 'Pilot', '2024'" in err
 
 
-@pytest.mark.parametrize("settings", [(), ("--set", "data.label=outcome")])
-def test_a_title_above_a_spanning_header_is_skipped(tmp_path, settings):
+def test_a_title_above_a_spanning_header_is_skipped(tmp_path):
     head = [
         ["Blood pressure study"],
         ["age", "before", None, "after", None, "outcome"],
         [None, "sys", "dia", "sys", "dia"],
     ]
     rows = [[40 + n % 31, 120 + n % 17, 80 + n % 7, 110 + n % 19, 70, n % 2] for n in range(COUNT)]
-    dictionary = check(workbook(tmp_path / "a.xlsx", data=head + rows), *settings)
+    dictionary = check(workbook(tmp_path / "a.xlsx", data=head + rows))
     names = ["age", "before sys", "before dia", "after sys", "after dia", "outcome"]
     assert list(roles(dictionary)) == names
 

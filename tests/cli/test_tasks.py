@@ -8,10 +8,10 @@ import pytest
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import split_cohort
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import load, parse, resolved_yaml
 from tests.support.coalition_runs import run
 from tests.support.program import called
+from tests.support.roles import check_with_roles
 
 pytestmark = pytest.mark.slow
 
@@ -41,7 +41,13 @@ class Task:
     def score(self, name, tallies):
         return int((tallies < 0.5).mean() * 1_000_000)
 """
-OWN = ("task=mine.py", "data.targets=[double]", "validation.score=close", "training.batch_size=8")
+OWN = (
+    "task=mine.py",
+    "data.targets=[double]",
+    "validation.score=close",
+    "training.batch_size=8",
+    "data.confirmed=marker",
+)
 
 
 @pytest.fixture(autouse=True)
@@ -151,7 +157,9 @@ def test_a_faulty_task_is_reported(tmp_path, old, new, problem):
 )
 def test_what_does_not_fit_the_task_is_refused_before_the_run(tmp_path, setting, problem):
     if "p50" in setting:
-        text = COX.replace("patient: pid, test: {fold: test}", "columns: {drop: [fold]}")
+        text = COX.replace(
+            "patient: pid, test: {fold: test}", "patient: each-row, columns: {drop: [fold]}"
+        )
         (tmp_path / "cox.yaml").write_text(text)
     status, _, err = run_scenario("cox.yaml", setting)
     assert status != 0
@@ -178,16 +186,13 @@ def test_a_patient_in_both_folds_and_a_missing_target_are_refused(table):
         load("cox.yaml")
 
 
-def test_a_time_and_an_event_are_proposed_as_survival():
-    proposed = parse(inspect_data_file("cox.csv").first_scenario, "proposed")
+def test_the_starter_of_survival_data_keeps_their_test_fold():
+    proposed = parse(
+        check_with_roles("cox.csv", ["task=survival", "data.targets=[time, event]"]).first_scenario,
+        "proposed",
+    )
     assert (proposed.task, proposed.data.targets) == ("survival", ("time", "event"))
     assert proposed.data.test == {"fold": ("Test",)}
-
-
-def test_the_time_is_no_feature_if_the_event_is_classified():
-    check = inspect_data_file("cox.csv", ["data.label=event"])
-    assert check.dataset.feature_names == ("marker", "double")
-    assert parse(check.first_scenario, "proposed").validation.epsilon_global_ppm is None
 
 
 @pytest.mark.parametrize("task", ["regression", "multi-label"])
@@ -195,7 +200,7 @@ def test_arrays_get_a_scenario_that_learns_their_task(tmp_path, task):
     features = np.random.default_rng(0).normal(size=(400, 4))
     labels = 60 + 10 * features[:, 0] if task == "regression" else features[:, :3] > 0
     np.savez("rows.npz", features=features, labels=labels)
-    proposed = inspect_data_file("rows.npz").first_scenario
+    proposed = check_with_roles("rows.npz").first_scenario
     assert f"task: {task}" in proposed
     (tmp_path / "rows.yaml").write_text(proposed)
     settings = "rounds=3", "signature=Ed25519", "training.baselines=none"

@@ -90,16 +90,15 @@ def test_each_channel_is_described_with_its_missing_values():
 @pytest.mark.parametrize(
     ("channel", "factor", "offset", "remark"),
     [
-        (0, 0, -999, "channel 0: is -999 at 1920 steps"),
-        (1, 1.8, 32, "channel 1: has a typical size of 37 at west and 98.6 at east"),
-        (2, 1000, 0, "at east: another unit?"),
-        (2, 0, np.nan, "channel 2: has no value at east"),
+        (0, 0, -999, "is -999"),
+        (1, 1.8, 32, "is about 2.7 times as large at 'east'"),
+        (2, 1000, 0, "like another unit"),
     ],
 )
 def test_odd_values_at_one_site_get_a_remark(channel, factor, offset, remark):
     values = vital_signs()
     values[:80, :, channel] = factor * values[:80, :, channel] + offset
-    assert remark in described(values)["remarks"][0]
+    assert remark in described(values)["columns"][channel]["remarks"][0]
 
 
 def test_exchanged_axes_get_a_remark_and_short_series_do_not():

@@ -67,7 +67,7 @@ def world(tmp_path_factory):
     cohort.loc[::5, "platelets"] = None
     scenario = {"rounds": 2, "hospitals": 2, "model": {"kind": "logistic"}, "signature": "Ed25519"}
     (root / "lab").mkdir()
-    tclearn.run(scenario, root / "lab/run", data=cohort, label="ill")
+    tclearn.run(scenario, root / "lab/run", data=cohort, label="ill", patient="each-row")
     sent = vault(root, "model lab/run --for cloud/anna/public.key --out cloud/model")
     assert "owner" in sent["readable_by"]
     vault(root, "screen cloud/anna cloud/model --out cloud/result")

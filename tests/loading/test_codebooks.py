@@ -10,16 +10,15 @@ import pytest
 import tclearn
 from benchmarks.learning.starter.tables import REAL_TABLES
 from tclearn.fl.data.advice.coding_warnings import compare_codes
-from tclearn.fl.data.advice.column_warnings import collect_warnings
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.errors import DataError
 from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.loading.data import read_data
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.formats import save_table
 from tests.support.old_rules import old_rules_allowed
 from tests.support.places import SHARED, needs
+from tests.support.roles import check_with_roles
 from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read, start
 
 pytestmark = pytest.mark.slow
@@ -34,6 +33,11 @@ def _in_a_folder(tmp_path, monkeypatch):
 
 NO_YES = {1: "No", 2: "Yes"}
 WORDS = [("No", "Yes"), ("female", "male"), ("None", "Mild", "Severe"), ("0", "1", "2 or more")]
+
+
+def list_serious(check):
+    """What a run would print or stop for."""
+    return [finding.message for finding in check.dictionary.findings if not finding.is_minor]
 
 
 def labelled(path, labels, cells=None, **options):
@@ -107,7 +111,7 @@ rounds: 1
 model: logistic
 training: {{baselines: none}}
 validation: {{checks: []}}
-data: {{source: a.dta, label: outcome, semantics: {semantics}}}
+data: {{source: a.dta, label: outcome, patient: each-row, semantics: {semantics}}}
 """
     with old_rules_allowed():
         run = tclearn.run(scenario, "run")
@@ -168,12 +172,11 @@ def test_labels_that_may_be_translations_get_a_remark():
     assert sum("'Alive' in a.dta, but 'Lebt' in b.sav" in text for text in dataset.remarks) == 1
 
 
-@pytest.mark.parametrize(("low", "positive"), [(0, "Hypertensive"), (1, "Normotensive")])
-def test_the_code_1_beside_0_is_positive_and_the_rarer_class_is_a_guess(low, positive):
-    labelled("a.sav", {low: "Normotensive", low + 1: "Hypertensive"}, [low, low + 1, low + 1])
-    remarks, scenario = start("a.sav", "data.label=x")
-    assert scenario.data.positive_class == positive
-    assert ("is a guess" in remarks) == bool(low)
+def test_the_code_1_beside_0_is_positive_and_other_codes_are_asked_for():
+    labelled("a.sav", {0: "Normotensive", 1: "Hypertensive"}, [0, 1, 1])
+    assert start("a.sav", "data.label=x")[1].data.positive_class == "Hypertensive"
+    labelled("a.sav", {1: "Normotensive", 2: "Hypertensive"}, [1, 2, 2])
+    assert check_with_roles("a.sav", ["data.label=x"]).stops[0].startswith("data.label.positive")
 
 
 def test_a_labelled_score_is_predicted_by_its_numbers_and_an_event_by_its_labels():
@@ -234,8 +237,8 @@ def test_the_check_and_the_run_name_a_site_that_differs(usual, odd, words):
     sites = {"north.csv": usual, "west.csv": odd, "south.csv": usual}
     for seed, (path, cells) in enumerate(sites.items()):
         save_table(patients(seed, x=cells), path)
-    check = inspect_data_file([*sites])
-    (warning,) = collect_warnings(check.dataset).messages
+    check = check_with_roles([*sites])
+    (warning,) = list_serious(check)
     assert warning in collect_remarks(check)
     assert all(text in warning for text in ("x:", "west", words))
 
@@ -247,15 +250,6 @@ def test_sites_of_one_distribution_have_one_coding(shares):
         drawn = rng.multinomial(rng.integers(10, 200, 4), shares).tolist()
         counts = [{str(code): rows for code, rows in enumerate(own) if rows} for own in drawn]
         assert compare_codes("x", dict(zip("abcd", counts, strict=True))) is None
-
-
-def test_only_the_check_doubts_the_unit_of_sites_that_differ_gradually():
-    paths = [
-        str(save_table(patients(age, x=[age, age + 0.5]), f"s{age}.csv")) for age in (4, 15, 50)
-    ]
-    check = inspect_data_file(paths)
-    assert any("another unit" in remark for remark in collect_remarks(check))
-    assert not collect_warnings(check.dataset).messages
 
 
 @pytest.mark.parametrize(("no", "yes"), [("N", "Y"), ("Absent", "Present"), ("Non", "Oui")])
@@ -271,7 +265,7 @@ def test_other_words_for_yes_and_no_keep_their_meaning(no, yes):
     [
         ({"c": {"0": 200, "1": 99, "2": 1}}, "is '1', '2' at west, but '0', '1' at a"),
         ({"west": {"0": 1, "1": 99, "2": 200}}, "is '1', '2' at west, but '0', '1' at a"),
-        ({"east": {"-1": 200, "1": 100}}, "at east, west, but '0', '1' at a"),
+        ({"east": {"-1": 200, "1": 100}}, "at east, but '0', '1' at a"),
     ],
 )
 def test_neither_a_stray_cell_nor_a_third_coding_hides_a_site(further, named):
@@ -292,11 +286,11 @@ def test_no_real_table_is_stopped_or_told_to_recode(name):
     outcome = f"targets={[*table.outcomes]}" if is_number else f"label={table.outcomes[0]}"
     settings = [outcome, f"site={table.site}", f"columns.drop={[*table.unused]}"]
     path = str(SHARED / "data" / table.file)
-    check = inspect_data_file(path, [*(f"data.{setting}" for setting in settings), *table.settings])
+    check = check_with_roles(path, [*(f"data.{setting}" for setting in settings), *table.settings])
     assert len(check.dataset.site_names) > 1
     assert check.first_scenario
     assert [text for text in collect_remarks(check) if "recode" in text] == []
-    of_run = collect_warnings(check.dataset).messages
+    of_run = list_serious(check)
     assert [text for text in of_run if "recode" in text or "another unit" in text] == []
 
 

@@ -8,16 +8,16 @@ import pandas as pd
 import pytest
 
 from tclearn.config.errors import DataMismatchError
-from tclearn.fl.data.advice.column_warnings import collect_warnings
+from tclearn.fl.data.advice.column_warnings import remark_on_features
 from tclearn.fl.data.sources import from_csv
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.data.timeline import NEVER
 from tclearn.loading.data import cohort_seed, load_timeline, read_data
-from tclearn.loading.data_review import scenario_warnings
 from tclearn.loading.scenario import load
 from tests.support.old_rules import old_rules_allowed
 from tests.support.places import ROOT
 from tests.support.program import called, unwrapped
+from tests.support.roles import ROLES, list_remarks
 from tests.support.tables import written
 
 CASES = ROOT / "tests" / "cases" / "tables"
@@ -72,7 +72,7 @@ def test_dotted_ids_stay_apart_except_in_the_earliest_runs():
 def test_n_and_n_point_zero_are_one_patient_with_a_remark(tmp_path):
     scenario = scenario_of(tmp_path, ["7", "7.0", *FILLERS], withdrawing("7.0"))
     assert withdrawn(scenario) == ["7", "7"]
-    assert "data: id: '7' and '7.0' count as one" in scenario_warnings(scenario).messages
+    assert "data: id: '7' and '7.0' count as one" in list_remarks(scenario)
 
 
 def test_long_ids_that_a_file_holds_as_floats_can_be_withdrawn(tmp_path):
@@ -88,7 +88,7 @@ def test_an_entry_may_have_lost_its_leading_zeros(tmp_path):
     scenario = scenario_of(tmp_path, ids, withdrawing("042", "7"))
     assert withdrawn(scenario) == ["007", "042"]
     remark = "data: withdraw.0: entry 2 matches an id only up to leading zeros"
-    assert remark in scenario_warnings(scenario).messages
+    assert remark in list_remarks(scenario)
     with pytest.raises(DataMismatchError, match="entry 1 matches several ids up to leading zeros"):
         withdrawn(scenario_of(tmp_path, ids, withdrawing("42")))
 
@@ -124,11 +124,14 @@ def test_codes_keep_their_zeros():
     file = CASES / "codes-lose-zeros" / "scenario.yaml"
     dataset = read_data(load(file).data)
     assert dataset.categories[0] == ("0042", "042", "4019", "25000")
-    assert "'0042', '042' are the same number, and stay 2" in collect_warnings(dataset).messages[0]
+    assert (
+        "'0042', '042' are the same number, and stay apart"
+        in next(remark_on_features(dataset)).text
+    )
     with old_rules_allowed():
         earlier = load(file, ["data.semantics=1"])
     assert read_data(earlier.data).categories[0] == ("42", "4019", "25000")
-    assert "categories: [icd9]" in called("data", "check", file.with_name("visits.csv"))[1]
+    assert "categories: [icd9]" in called("data", "check", file.with_name("visits.csv"), *ROLES)[1]
 
 
 @pytest.mark.parametrize(

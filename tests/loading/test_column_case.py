@@ -97,8 +97,9 @@ def test_a_column_does_not_take_over_the_key_that_names_the_files():
 def test_the_columns_of_a_frame_match_too():
     frame = pd.concat([patients(seed, site=["a", "b"], note=["n", "m"]) for seed in range(4)])
     frame = frame.rename(columns=str.upper).set_index("SITE")
-    assert "label='outcome'" in tclearn.check(frame, label="outcome", site="site").scenario
+    roles = {"label": "outcome", "site": "site", "patient": "each-row"}
+    assert "label='outcome'" in tclearn.check(frame, **roles).scenario
     settings = ["rounds=1", "signature=Ed25519", "training.baselines=none"]
     settings.append("data.columns.drop=[note]")
-    run = tclearn.run("fedavg", "run", data=frame, label="outcome", site="site", settings=settings)
+    run = tclearn.run("fedavg", "run", data=frame, **roles, settings=settings)
     assert list(run.model().columns) == ["CRP"]

@@ -1,6 +1,9 @@
-"""Before new training starts, split patients are refused, and warnings are told and stored."""
+"""Users say what their rows are, and every command that trains checks them as `data check` does."""
 
 import json
+import re
+import shlex
+from itertools import pairwise
 from pathlib import Path
 
 import numpy as np
@@ -10,20 +13,22 @@ from PIL import Image
 
 import tclearn
 from tclearn.config.errors import DataMismatchError
+from tclearn.fl.errors import DataError
 from tclearn.loading import data_review
-from tclearn.loading.data import read_data
-from tclearn.loading.data_check import inspect_data_file
+from tclearn.loading.data import cohort_seed, load_timeline, read_data, split_cohort
+from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data
 from tclearn.loading.scenario import load, parse
 from tests.support.program import called
+from tests.support.roles import list_remarks
 
 pytestmark = pytest.mark.slow
 
 COUNT = 600
-WHO = np.repeat(np.arange(120), 5)
 ROWS = np.arange(COUNT)
-TEXT_IDS = [f"P{number}" for number in WHO]
+WHO = ROWS // 5
 SMALL = "hospitals: 4\nrounds: 1\nsignature: Ed25519\ntraining: {baselines: none}\n"
 COMMANDS = [("run", "s.yaml"), ("study", "study.yaml"), ("threshold", "s.yaml", "--quick")]
+EACH_ROW = "patient: each-row"
 
 
 @pytest.fixture(autouse=True)
@@ -31,260 +36,152 @@ def _in_empty_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def table(whose=ROWS, **columns):
+def table(**columns):
     rng = np.random.default_rng(0)
-    traits = {"age": rng.integers(30, 90, COUNT), "y": rng.integers(0, 2, COUNT)}
-    pulse = rng.normal(80, 9, COUNT).round()
-    return pd.DataFrame({name: cells[whose] for name, cells in traits.items()}).assign(
-        pulse=pulse, **columns
-    )
+    basics = {"age": rng.integers(30, 90, COUNT), "y": rng.integers(0, 2, COUNT)}
+    return pd.DataFrame(basics | {"pulse": rng.normal(80, 9, COUNT).round()} | columns)
 
 
-def describe(group):
-    """Two columns that describe the group of each row."""
-    beds, income = np.random.default_rng(1).integers(10, 900, (2, COUNT))
-    return {"beds": beds[group], "income": income[group]}
+Y, PULSE = table().y.to_numpy(), table().pulse.to_numpy()
 
 
-def save(frame, keys=""):
+def save(frame, keys=EACH_ROW):
     frame.to_csv("t.csv", index=False)
-    text = f"scenario: s\n{SMALL}data: {{source: t.csv, label: y, {keys}}}\n"
-    Path("s.yaml").write_text(text)
+    Path("s.yaml").write_text(f"scenario: s\n{SMALL}data: {{source: t.csv, label: y, {keys}}}\n")
     Path("study.yaml").write_text(
         "study: s\nbase: s.yaml\nreplications: 2\nquestion: {of: final_score}\n"
         "sweep: {data.test_fraction: [10 %, 20 %]}\n"
     )
-    return parse(text, "s.yaml")
+    return load("s.yaml")
 
 
-def review(scenario):
-    return data_review.review_data([scenario], lambda _: None)
+def read_settings(text):
+    """The values of the options `--set` in a line."""
+    words = shlex.split(text)
+    return [value for option, value in pairwise(words) if option == "--set"]
 
 
-@pytest.mark.parametrize(
-    ("frame", "name", "keys"),
-    [
-        (table(mrn=WHO), "mrn", ""),
-        (table(mrn=ROWS % 4 + 4 * (ROWS // 150)), "mrn", ""),
-        (table(mrn=TEXT_IDS), "mrn", "columns: {drop: [mrn]}, "),
-        (table(mrn=["", *TEXT_IDS[1:]]), "mrn", "columns: {drop: [mrn]}, "),
-        (table(mrn=TEXT_IDS), "mrn", "columns: {categories: [mrn]}, "),
-        (table(WHO, k=WHO), "k", ""),
-        (table(WHO, k=TEXT_IDS), "k", "columns: {drop: [k]}, "),
-    ],
-)
-def test_undeclared_patients_are_refused_until_the_user_decides(frame, name, keys):
-    with pytest.raises(DataMismatchError, match=repr(name)):
-        review(save(frame, keys))
-    review(save(frame, f"{keys}confirmed: [{name}]"))
-    review(save(frame, f'patient: {name}, missing: {{values: [""]}}'))
-    generated = parse(inspect_data_file("t.csv", ["data.label=y"]).first_scenario, "s.yaml")
-    assert generated.data.patient == name
-
-
-@pytest.mark.parametrize("marker", ["NA", "unknown", "?"])
-def test_an_undeclared_missing_id_hides_no_patients(marker):
-    with pytest.raises(DataMismatchError, match="'mrn'"):
-        review(save(table(mrn=[marker, *TEXT_IDS[1:]]), "columns: {drop: [mrn]}"))
-
-
-@pytest.mark.parametrize(
-    "frame",
-    [
-        table(mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150]),
-        table(ROWS % 300, mrn=ROWS % 300, site=ROWS // 150),
-        table(mrn=["1.23457E+11", *TEXT_IDS[1:]], site=ROWS // 150),
-        table(mrn=[f"1.{who}E+11" for who in WHO], site=ROWS // 150),
-        table(case_id=ROWS, mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150]),
-        table(mrn=["None", *TEXT_IDS[1:]], site=ROWS // 150),
-    ],
-)
-def test_repeated_ids_that_cannot_be_read_stop_the_check_and_the_run(frame):
-    with pytest.raises(DataMismatchError, match="'mrn'"):
-        review(save(frame, "site: site, columns: {drop: [mrn]}"))
-    check = inspect_data_file("t.csv", ["data.label=y"])
-    assert not check.first_scenario
-    assert {stop.partition(":")[0] for stop in check.stops} == {"mrn"}
-    confirmed = inspect_data_file("t.csv", ["data.label=y", "data.confirmed=[mrn]"])
-    review(parse(confirmed.first_scenario, "s.yaml"))
-
-
-def check_table(*settings, source="t.csv"):
-    return inspect_data_file(source, ["data.label=y", *settings])
-
-
-@pytest.mark.parametrize("others", [{}, {"id": ROWS}])
-def test_the_check_declares_dropped_ids_that_group_the_rows(others):
-    save(table(mrn=TEXT_IDS, **others))
-    generated = parse(check_table("data.columns.drop=[mrn]").first_scenario, "s.yaml")
-    assert generated.data.patient == "mrn"
-    assert sorted(generated.data.columns.drop) == [*others, "mrn"]
-    assert read_data(generated.data).feature_names == ("age", "pulse")
-    review(generated)
-
-
-def list_stops(*settings, source="t.csv"):
-    return [stop.partition(":")[0] for stop in check_table(*settings, source=source).stops]
-
-
-def find_patient(*settings):
-    return parse(check_table(*settings).first_scenario, "s.yaml").data.patient
-
-
-@pytest.mark.parametrize("subjects", [ROWS.clip(1), ROWS % (COUNT - 1)])
-@pytest.mark.parametrize(("whose", "name"), [(ROWS, "mrn"), (WHO, "k")])
-def test_a_duplicate_among_other_ids_hides_no_patients(subjects, whose, name):
-    frame = table(whose, subject_id=subjects, **{name: TEXT_IDS})
-    with pytest.raises(DataMismatchError, match=repr(name)):
-        review(save(frame, f"columns: {{drop: [subject_id, {name}]}}"))
-    assert list_stops() == [name]
-    assert find_patient(f"data.confirmed=[{name}]") == "subject_id"
-    assert find_patient("data.patient=subject_id") == "subject_id"
-    assert find_patient(f"data.patient={name}") == name
-
-
-def test_dropped_ids_of_stays_hide_no_patients():
-    save(table(WHO, case_id=ROWS // 2, k=TEXT_IDS))
-    drop = "data.columns.drop=[case_id]"
-    assert list_stops(drop) == ["case_id", "k"]
-    assert find_patient(drop, "data.confirmed=[case_id]") == "k"
-
-
-def test_ids_of_stays_do_not_stand_in_for_dropped_or_unreadable_patient_ids():
-    drop = "data.columns.drop=[mrn]"
-    save(table(case_id=WHO, mrn=TEXT_IDS))
-    assert find_patient(drop) == "case_id"  # both group the rows alike
-    frame = table(case_id=(ROWS + 1) // 2, mrn=TEXT_IDS)
-    save(frame)
-    assert list_stops(drop) == ["mrn"]
-    save(frame.assign(site=[1, *(ROWS[1:] - 1) // 150]))
-    assert list_stops() == ["mrn"]
-
-
-@pytest.mark.parametrize("name", ["study_id", "patient_name"])
-@pytest.mark.parametrize("patients", [ROWS, ROWS.clip(1)])
-@pytest.mark.parametrize("declared", ["patient_id", "id"])
-def test_a_vague_name_is_no_rival_to_declared_ids(declared, patients, name):
-    save(table(**{declared: patients, name: ROWS % 40}))
-    assert find_patient(f"data.columns.drop=[{name}]") == declared
-
-
-@pytest.mark.parametrize(
-    ("others", "name", "stops"),
-    [
-        ({"hadm_id": ROWS // 2, **describe(ROWS // 2)}, "mrn", ["mrn", "hadm_id"]),
-        ({"subject_id": ROWS}, "id", ["id"]),
-    ],
-)
-def test_no_other_column_hides_unreadable_ids(others, name, stops):
-    frame = table(site=[1, *ROWS[1:] // 150], **others, **{name: TEXT_IDS})
-    with pytest.raises(DataMismatchError, match=repr(name)):
-        review(save(frame, f"site: site, columns: {{drop: [{name}]}}"))
-    assert list_stops() == stops
-
-
-def test_ids_that_one_file_lacks_stop_the_check_and_the_run():
-    frame = table(id=ROWS, mrn=TEXT_IDS)
-    frame[:300].drop(columns="mrn").to_csv("a.csv", index=False)
-    frame[300:].to_csv("b.csv", index=False)
-    assert list_stops(source=["a.csv", "b.csv"]) == ["mrn"]
-    data = "{source: {a: a.csv, b: b.csv}, label: y, columns: {drop: [id, mrn]}}"
-    with pytest.raises(DataMismatchError, match="'mrn'"):
-        review(parse(f"scenario: s\ndata: {data}\n", "s.yaml"))
-
-
-@pytest.mark.parametrize("traits", [{}, describe(WHO)])
-def test_a_table_of_images_lists_the_stop_for_unreadable_ids(traits):
-    for row in ROWS:
-        Image.new("L", (8, 8), int(row) % 256).save(f"{row}.png")
-    paths = [f"{row}.png" for row in ROWS]
-    save(table(image=paths, mrn=TEXT_IDS, site=[1, *ROWS[1:] // 150], **traits))
-    check = check_table()
-    assert check.dataset.image_shape
-    assert not check.first_scenario
-    assert [stop.partition(":")[0] for stop in check.stops] == ["mrn"]
-
-
-def test_unreadable_ids_yield_to_a_column_that_groups_the_rows():
-    names = [f"Name{who % 100}" for who in WHO]
-    save(table(patient_name=names, mrn=TEXT_IDS, site=ROWS // 150))
-    generated = parse(inspect_data_file("t.csv", ["data.label=y"]).first_scenario, "s.yaml")
-    assert generated.data.patient == "mrn"
-
-
-@pytest.mark.parametrize(
-    ("frame", "keys"),
-    [
-        (table(), ""),
-        (table(mrn=np.where(ROWS % 10, ROWS.astype(str), "NA")), "columns: {drop: [mrn]}"),
-        (table(mrn=[f"1.{row}E+11" for row in ROWS]), "columns: {drop: [mrn]}"),
-        (table(site=ROWS // 150, mrn=ROWS - ROWS // 150), "site: site"),
-        (
-            table(site=ROWS // 150, mrn=["NA", *ROWS[1:] % 150]),
-            "site: site, columns: {drop: [mrn]}",
-        ),
-        (table(site=ROWS // 150, subject=ROWS % 3), "site: site"),
-        (table(mrn=ROWS), ""),
-        (table(mrn=ROWS.clip(3)), ""),
-        (table(case=ROWS % 2, subject=ROWS % 7), ""),
-        (table(hospital_id=WHO, **describe(WHO)), ""),
-        (table(site=WHO // 4, doctor_id=WHO), "columns: {drop: [site, doctor_id]}"),
-        (table(district=WHO, **describe(WHO)), "columns: {categories: [district]}"),
-        (table(drug=ROWS % 25, **describe(ROWS % 25)), ""),
-        (table(site=ROWS // 150, id=ROWS % 150), "site: site, columns: {drop: [id]}"),
-    ],
-)
-def test_an_ordinary_table_is_not_refused(frame, keys):
-    review(save(frame, keys))
+@pytest.mark.parametrize("keys", ["", "patient: none"])
+def test_no_answer_about_the_patients_is_refused_although_the_scenario_loads(keys):
+    with pytest.raises(DataMismatchError, match="patient: each-row") as refusal:
+        list_remarks(save(table(), keys))
+    assert refusal.value.args[0] == ("data", "patient")
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_every_command_that_trains_stops_before_it_writes(command):
-    save(table(WHO, mrn=WHO))
+@pytest.mark.parametrize(
+    ("frame", "keys", "setting"),
+    [
+        (table(), "", "data.patient"),
+        (table(pulse=np.where(ROWS % 9, PULSE, 999)), EACH_ROW, "data.missing.where"),
+        (table(y=np.where(Y, "ill", "well")), EACH_ROW, "data.label.positive"),
+    ],
+    ids=["patient", "code", "class"],
+)
+def test_every_command_that_trains_stops_before_it_writes(command, frame, keys, setting):
+    save(frame, keys)
     status, _, said = called(*command, "--workers", "1", "--out", "out")
-    assert status == 2
-    assert "data.patient" in said
-    assert not Path("out").exists()
-    with pytest.raises(tclearn.ScenarioError, match="'mrn'"):
-        getattr(tclearn, command[0])(command[1], workers=1)
-    with pytest.raises(tclearn.ScenarioError, match="patient='k'"):
-        getattr(tclearn, command[0])(command[1], data=table(WHO, k=TEXT_IDS), label="y", workers=1)
+    assert (status, setting in said) == (2, True)
+    function = getattr(tclearn, command[0])
+    with pytest.raises(tclearn.ScenarioError, match=setting):
+        function(command[1], workers=1)
+    with pytest.raises(tclearn.ScenarioError, match=setting):
+        function(command[1], data=frame, label="y", workers=1)
     assert {path.name for path in Path().iterdir()} == {"t.csv", "s.yaml", "study.yaml"}
 
 
-def test_a_stored_run_with_split_patients_is_still_audited_and_resumed(monkeypatch):
-    save(table(WHO, mrn=WHO))
-    with monkeypatch.context() as earlier:
-        earlier.setattr(data_review, "refuse_undeclared_patients", lambda _: None)
-        assert called("run", "s.yaml", "--out", "out")[0] == 0
-    assert called("audit", "out", "--level", "L5")[0] == 0
-    assert called("run", "s.yaml", "--out", "out", "--resume")[0] == 0
+SITE = ROWS % 3
+WORDS = "columns: {categories: [x]}"
+FLAWS = {
+    "code": (np.where(ROWS % 9, PULSE, -999), ""),
+    "leak": (Y, ""),
+    "leak in words": (np.where(Y, "morgue", "home"), WORDS),
+    "row number": (ROWS[::-1], ""),
+    "site trait": (SITE * 100, ""),
+    "nearly empty": (np.where(ROWS < 20, PULSE, np.nan), 'missing: {values: [""]}'),
+    "spelling": (np.resize(["Ward", "ward", "ICU", "ICU"], COUNT), WORDS),
+    "fold": (np.resize(["train", "train", "train", "test"], COUNT), WORDS),
+    "near leak": (np.where(ROWS % 100, Y, 1 - Y), ""),
+    "unit": (PULSE * np.where(SITE, 1, 60), ""),
+    "coding": (ROWS // 7 % 2 + (SITE == 0), ""),
+}
 
 
-def test_a_run_stores_its_findings_without_cells():
-    frame = table(ward=np.where(ROWS % 2, "Oncology", "oncology"))
-    save(frame.assign(later=frame.y), "columns: {categories: [ward]}")
-    run = tclearn.run("s.yaml", "out")
-    assert [note.split("'")[1] for note in run.facts.notes] == ["ward", "later"]
-    assert "ncology" not in Path("out/run.json").read_text()
-    assert called("report", "out", "--out", "report.html")[0] == 0
-    assert "it alone gives the outcome" in Path("report.html").read_text("utf-8")
-    assert called("audit", "out", "--level", "L5")[0] == 0
-    assert called("share", "out", "--out", "copy")[0] == 0
-    assert "notes" not in json.loads(Path("copy/run.json").read_text())
+@pytest.mark.parametrize("flaw", FLAWS)
+def test_a_run_stops_for_what_the_check_declares_or_stops_for_and_says_what_settles_it(flaw):
+    values, keys = FLAWS[flaw]
+    scenario = save(table(site=SITE, x=values), f"{EACH_ROW}, site: site, {keys}")
+    with pytest.raises(DataMismatchError) as refusal:
+        list_remarks(scenario)
+    advice, point = refusal.value.args[1].splitlines()
+    assert point.startswith("- x: ")
+    assert inspect_scenario_data(scenario).stops == (point[2:],)
+
+    settling, _, confirming = map(read_settings, advice.partition(", or confirm"))
+    assert confirming
+    bare = inspect_data_file("t.csv", ["data.label=y", "data.site=site", "data.patient=each-row"])
+    assert bool(bare.stops) is not bool(settling)
+    for settings in filter(None, (settling, confirming)):
+        list_remarks(load("s.yaml", settings))
+    if settling:
+        expected = read_data(parse(bare.first_scenario, "starter").data).measurements
+        np.testing.assert_array_equal(
+            read_data(load("s.yaml", settling).data).measurements, expected
+        )
 
 
-def test_a_study_warns_once_for_all_cells(capfd):
-    frame = table()
-    save(frame.assign(later=frame.y))
+def test_a_remark_stops_nothing_and_is_told_once_but_not_stored():
+    save(table(x=Y * (ROWS < 100)))
     status, _, said = called("study", "study.yaml", "--workers", "1", "--out", "out")
-    assert (status, said.count("later: alone predicts")) == (0, 1)
-    tclearn.study("study.yaml", data=pd.read_csv("t.csv"), label="y", workers=1)
-    assert capfd.readouterr().err.count("later: alone predicts") == 1
+    assert (status, said.count("data: x: ")) == (0, 1)
+    assert not [note for note in tclearn.load_study("out").facts.notes if "'x'" in note]
+
+
+def test_arrays_need_no_answer_and_have_no_key_to_settle_a_finding():
+    np.savez("t.npz", features=np.column_stack((Y, np.where(ROWS % 9, PULSE, 999))), labels=Y)
+    assert list_remarks(parse("scenario: s\ndata: {source: t.npz}", "s.yaml")) == []
+    assert inspect_data_file("t.npz").first_scenario
+
+
+def test_a_stored_run_without_an_answer_is_read_but_not_run_again(monkeypatch):
+    save(table(later=Y), "")
+    with monkeypatch.context() as earlier:
+        earlier.setattr(data_review, "review_data", lambda *_: None)
+        assert called("run", "s.yaml", "--out", "out")[0] == 0
+    for words in (("audit", "out", "--level", "L5"), ("replay", "out"), ("export-model", "out")):
+        assert called(*words)[0] == 0
+    assert called("run", "s.yaml", "--out", "out", "--resume")[0] == 0
+    assert len(tclearn.load_run("out").model().predict("t.csv")) == COUNT
+    status, _, said = called("run", "out/scenario.yaml", "--out", "again")
+    assert (status, "data.patient" in said) == (2, True)
+
+
+def test_each_row_splits_as_no_answer_did_and_keeps_duplicates_together():
+    frame = table(x=np.random.default_rng(1).normal(size=COUNT))
+    frame = pd.concat([frame, frame[:20]])
+    stated, absent = (split_cohort(save(frame, keys)) for keys in (EACH_ROW, ""))
+    for one, other in (
+        (stated.test_set, absent.test_set),
+        (stated.shares[0].train, absent.shares[0].train),
+    ):
+        assert one.patients is other.patients is None  # so privacy protects records
+        assert one.source_rows.tolist() == other.source_rows.tolist()
+    tested = set(stated.test_set.source_rows.tolist())
+    assert all((row in tested) is (row + COUNT in tested) for row in range(20))
+
+
+def test_a_named_column_is_believed_and_its_patients_are_counted():
+    assert list_remarks(save(table(k=WHO), "patient: k")) == ["data: 600 rows of 120 patients"]
+
+
+def test_the_index_of_a_frame_can_name_the_patients():
+    save(table(), "")
+    run = tclearn.run("s.yaml", data=table(k=WHO).set_index("k"), label="y", patient="k")
+    assert len(np.unique(read_data(run.scenario.data).patients)) == 120
 
 
 def test_a_study_warns_of_the_late_rows_of_any_cell():
-    save(table(), "arrivals: {rate: 50 %}")
+    save(table(), f"{EACH_ROW}, arrivals: {{rate: 50 %}}")
     told = []
     for rounds in ([30], [30, 1]):
         told.append([])
@@ -294,69 +191,135 @@ def test_a_study_warns_of_the_late_rows_of_any_cell():
     assert "never arrive" in warning
 
 
-def test_a_study_stores_its_findings_as_text_and_keeps_them_when_resumed():
-    frame = table(ward=np.where(ROWS % 2, "Oncology", "oncology"))
-    save(frame.assign(**{"<later>": frame.y}), "columns: {categories: [ward]}")
-    notes = tclearn.study("study.yaml", "out", workers=1).facts.notes
-    assert [note.split("'")[1] for note in notes if note.startswith("data:")] == ["ward", "<later>"]
-    stored = Path("out/results.json").read_text()
-    assert "ncology" not in stored
-    assert called("study", "study.yaml", "--workers", "1", "--out", "out", "--resume")[0] == 0
-    assert Path("out/results.json").read_text() == stored
-    assert called("report", "out", "--out", "report.html")[0] == 0
-    page = Path("report.html").read_text("utf-8")
-    assert "&lt;later&gt;" in page
-    assert "<later>" not in page
+def test_the_check_asks_for_the_roles_with_one_command_to_fill_in():
+    save(table(k=WHO, clinic=WHO % 3, y=np.where(Y, "ill", "well"), bmi=PULSE / 3))
+    status, out, _ = called("data", "check", "t.csv", "--set", "rounds=3")
+    assert (status, "scenario:" in out, "pulse" in out) == (2, False, True)
+    stops = json.loads(called("data", "check", "t.csv", "--json")[1])["stops"]
+    listed = {stop.partition(":")[0]: re.findall(r"'(\w+)' \(", stop) for stop in stops}
+    assert "y" in listed["data.label"]
+    assert listed["data.patient"] == ["age", "pulse", "k"]
+    assert "clinic" in listed["data.site"]
+
+    for key, value in {"label": "y", "patient": "k", "site": "clinic"}.items():
+        out = out.replace(f"data.{key}=COLUMN", f"data.{key}={value}")
+    status, out, _ = called(*shlex.split(out.strip().splitlines()[-1])[1:])
+    assert status == 2
+    command = out.strip().splitlines()[-1].replace("CLASS", "ill")
+    status, out, _ = called(*shlex.split(command)[1:], "--json")
+    scenario = parse(json.loads(out)["scenario"], "starter")
+    assert (scenario.rounds, scenario.data.positive_class, len(scenario.hospitals)) == (3, "ill", 3)
 
 
-def test_a_confirmed_column_is_not_taken_for_ids_by_its_name(capfd):
-    frame = table(PAT=np.random.default_rng(2).integers(180, 300, COUNT))  # pulse arrival time
-    save(frame)
-    check = inspect_data_file("t.csv", ["data.label=y", "data.confirmed=[pat]"])
-    generated = parse(check.first_scenario, "s.yaml")
-    assert (generated.data.patient, generated.data.columns.drop) == (None, ())
-    review(generated)
-    tclearn.run("s.yaml", data=frame, label="y", settings={"data.confirmed": ["PAT"]})
-    assert "PAT" not in capfd.readouterr().err
+def test_without_a_site_the_patients_are_divided_at_random():
+    save(table(site=SITE))
+    check = inspect_data_file("t.csv", ["data.label=y", "data.patient=each-row"])
+    data = parse(check.first_scenario, "starter").data
+    assert (data.site, data.partition) == (None, "iid")
+    assert any("at random" in remark for remark in check.dictionary.remarks)
 
 
-@pytest.mark.parametrize("levels", [["mrn"], ["mrn", "visit"]])
-def test_patients_in_the_index_of_a_frame_are_found_but_never_a_feature(levels):
-    save(table())
-    frame = table(WHO, mrn=TEXT_IDS, visit=ROWS % 5).set_index(levels)
-    with pytest.raises(tclearn.ScenarioError, match="patient='mrn'"):
-        tclearn.run("s.yaml", data=frame, label="y")
-    assert "patient='mrn'" in tclearn.check(frame, label="y").scenario
-    tclearn.run("s.yaml", "named", data=frame, label="y", patient="mrn")
-    tclearn.run("s.yaml", "confirmed", data=frame, label="y", settings={"data.confirmed": "mrn"})
-    for folder in ("named", "confirmed"):
-        assert "mrn" not in read_data(load(Path(folder, "scenario.yaml")).data).feature_names
+def score(source, keys):
+    data = f"data: {{source: {source}, {keys}}}"
+    text = f"scenario: s\n{SMALL}{data}\nmodel: logistic\nvalidation: none\n"
+    settings = {
+        "rounds": 6,
+        "training.scheme": "fedavg",
+        "data.test_fraction": "30 %",
+        "training.epochs": 3,
+    }
+    return tclearn.run(text, settings=settings).test_score_fraction
 
 
-@pytest.mark.parametrize("confirmed", [[], ["mrn"]])
-def test_an_index_that_is_confirmed_or_seldom_repeats_is_not_stored(confirmed):
-    save(table())
-    frame = table(mrn=WHO if confirmed else np.maximum(ROWS, 1)).set_index("mrn")
-    settings = {"data.confirmed": confirmed, "data": {"columns": {"drop": []}}}
-    tclearn.run("s.yaml", "out", data=frame, label="y", settings=settings)
-    assert list(pd.read_csv("out.csv")) == list(frame)
+def test_recordings_of_a_random_outcome_score_at_chance_once_their_patients_are_named():
+    rng, person = np.random.default_rng(1), np.repeat(np.arange(120), 6)
+    values = rng.normal(size=(120, 300))[person] + 0.5 * rng.normal(size=(720, 300))
+    frame = pd.DataFrame(values.round(3)).add_prefix("m")
+    frame.assign(person=person, y=rng.permutation(120)[person] % 2).to_csv("t.csv", index=False)
+    assert score("t.csv", f"label: y, {EACH_ROW}, columns: {{drop: [person]}}") > 0.8
+    assert score("t.csv", "label: y, patient: person") < 0.65
 
 
-def test_patients_are_found_in_an_index_that_repeats_only_among_the_labelled_rows():
-    save(table())
-    labelled = table(WHO, mrn=WHO)
-    others = pd.concat([table()] * 30).assign(y=None, mrn=lambda rows: -1 - np.arange(len(rows)))
-    frame = pd.concat([labelled.astype({"y": object}), others]).set_index("mrn")
-    with pytest.raises(tclearn.ScenarioError, match="patient='mrn'"):
-        tclearn.run("s.yaml", data=frame, label="y", settings={"data.missing.drop_rows": ["y"]})
+def save_slices(place=lambda person: "", count=120):
+    rng = np.random.default_rng(2)
+    for person in range(count):
+        anatomy = rng.normal(128, 40, (18, 18))
+        folder = Path("scans", place(person), ["no", "yes"][person % 2])
+        folder.mkdir(parents=True, exist_ok=True)
+        for number in range(6):
+            pixels = np.clip(anatomy + rng.normal(0, 10, (18, 18)), 0, 255).astype(np.uint8)
+            Image.fromarray(pixels).save(folder / f"patient{person:03d}_slice{number:02d}.png")
 
 
-def test_patients_are_found_in_the_index_that_grouping_leaves():
-    save(table())
-    frame = table(WHO, mrn=TEXT_IDS).set_index("mrn")
-    twice = frame.set_index(frame.index, append=True)
-    with pytest.raises(tclearn.ScenarioError, match="patient='mrn'"):
-        tclearn.run("s.yaml", data=twice, label="y")
-    two_headers = frame.set_axis(pd.MultiIndex.from_product([frame, ["max"]]), axis="columns")
-    with pytest.raises(tclearn.ScenarioError, match="patient='mrn'"):
-        tclearn.run("s.yaml", data=two_headers, label="('y', 'max')")
+def read_slices(pattern, *settings):
+    return parse(
+        "scenario: s\nhospitals: 2\ndata: {source: scans}",
+        "s",
+        overrides=[f"data.patient={pattern}", *settings],
+    )
+
+
+def test_slices_of_a_random_outcome_score_at_chance_once_a_pattern_names_their_patients():
+    save_slices()
+    assert [stop.partition(":")[0] for stop in inspect_data_file("scans").stops] == ["data.patient"]
+    assert score("scans", EACH_ROW) > 0.8
+    assert score("scans", "patient: 'patient[0-9]+'") < 0.65
+
+
+@pytest.mark.parametrize(
+    "pattern", ["'patient[0-9]+'", "'^[^_]+'", "'t(\\d+)_slice\\d+'", "'\\d+'"]
+)
+def test_a_pattern_gives_its_group_or_else_its_first_match(pattern):
+    save_slices(count=10)
+    dataset = read_data(read_slices(pattern).data)
+    names = [name.rpartition("/")[2][:10] for name in dataset.image_names]
+    assert dataset.patients.tolist() == np.unique(names, return_inverse=True)[1].tolist()
+
+
+@pytest.mark.parametrize(
+    ("pattern", "words"),
+    [
+        ("'patient00[0-8]'", "patient009_slice00.png"),
+        ("'x*'", "60 files"),
+        ("'(a'", "regular expression"),
+        ("'(?<=t)[0-9]+'", "lookaround"),
+    ],
+)
+def test_a_pattern_that_misses_a_file_or_is_invalid_is_an_error(pattern, words):
+    save_slices(count=10)
+    with pytest.raises(DataError, match=words):
+        read_data(read_slices(pattern).data)
+
+
+def test_a_patient_in_the_folders_of_two_sets_is_an_error():
+    save_slices(lambda person: "test" if person < 4 else "train", count=12)
+    Path("scans/test/no/patient000_slice00.png").rename("scans/train/no/patient000_slice00.png")
+    with pytest.raises(DataError, match=r"patient000_slice00.*two sets"):
+        read_data(read_slices("'patient[0-9]+'").data)
+
+
+def test_a_withdrawal_names_the_id_that_the_pattern_gives():
+    save_slices(count=60)
+    withdrawal = "withdraw=[{hospital: 1, patients: [patient007], from_round: 1}]"
+    scenario = read_slices("'patient[0-9]+'", withdrawal)
+    cohort = load_timeline(scenario, cohort_seed(scenario)).cohort_at(scenario.rounds)
+    sets = [
+        cohort.global_set,
+        cohort.test_set,
+        *(s for h in cohort.shares for s in (h.train, h.local)),
+    ]
+    names = np.array(read_data(scenario.data).image_names)
+    absent = np.delete(names, np.concatenate([samples.source_rows for samples in sets]))
+    assert [name[-22:-12] for name in absent] == ["patient007"] * 6
+
+
+@pytest.mark.parametrize("kind", ["tables", "images"])
+def test_a_site_behind_a_broken_link_is_an_error(kind):
+    if kind == "images":
+        save_slices(lambda person: "ab"[person // 5], count=10)
+    for site in "ab" if kind == "tables" else ():
+        Path("scans", site).mkdir(parents=True)
+        table().to_csv(f"scans/{site}/data.csv", index=False)
+    Path("scans/upland").symlink_to("unmounted")
+    with pytest.raises(DataError, match="upland"):
+        inspect_data_file("scans")

@@ -4,16 +4,16 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from tclearn.fl.data.advice.endpoint_names import describes_event
+from tclearn.config.errors import DataMismatchError
 from tclearn.fl.data.patient_ids import ids_in_list
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data, split_cohort
-from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data
-from tclearn.loading.data_review import scenario_warnings
+from tclearn.loading.data_check import inspect_scenario_data
 from tclearn.loading.scenario import parse
 from tests.support.old_rules import old_rules_allowed
+from tests.support.roles import check_with_roles, list_remarks
 
 pytestmark = pytest.mark.slow
 
@@ -98,11 +98,6 @@ def test_yes_and_no_under_an_unclear_heading_are_refused(tmp_path, heading):
         ids_in_list(tmp_path / "ids.csv", "id")
 
 
-def test_a_death_is_not_censored_by_the_words_after_it():
-    texts = ("Dead without disease", "dead, disease-free", "no recurrence", "relapse-free")
-    assert [*map(describes_event, texts)] == [None, None, False, False]
-
-
 def test_merged_cells_hold_for_all_their_rows():
     frame = patients(site=np.repeat(["north", "south"], 120), id=np.repeat(range(60), 4))
     frame["visit"] = np.resize(range(4), COUNT)
@@ -143,17 +138,8 @@ def test_rows_cannot_be_dropped_by_a_column_that_one_file_lacks():
 def test_a_starter_can_name_a_column_by_a_whole_question():
     question = "How often did you, " * 15 + "smoke?"
     patients(**{question: ["never", "daily"]}).to_csv("t.csv", index=False)
-    starter = inspect_data_file("t.csv", ["data.label=y"]).first_scenario
+    starter = check_with_roles("t.csv", ["data.label=y"]).first_scenario
     assert parse(starter, "s.yaml").data.columns.categories == (question,)
-
-
-@pytest.mark.parametrize("other", [["brca_2018"], ["Y", "N", "U"], ["s1", "s2", "s3"]])
-def test_a_study_or_a_flag_is_not_the_patient(other):
-    ids = {"Study ID": other, "Patient ID": [f"P{row}" for row in range(COUNT)]}
-    patients(site=np.repeat([*"abcdefghijkl"], 20), **ids).to_csv("t.csv", index=False)
-    starter = inspect_data_file("t.csv", ["data.label=y"]).first_scenario
-    assert "hospitals: by-site" in starter
-    assert parse(starter, "s.yaml").data.patient == "Patient ID"
 
 
 def test_ids_that_restart_stay_apart_when_their_sites_are_merged():
@@ -169,12 +155,14 @@ def test_a_run_repeats_the_leaks_that_the_check_finds():
     frame["size"] = frame["size"].where((frame.y == "benign") & (frame.index < COUNT / 2))
     frame["fluid"] = frame.x + 20 * (frame.y == "control")
     frame.to_csv("t.csv", index=False)
-    chosen = scenario('missing: {values: [""]}, columns: {categories: [stage]}, ')
+    chosen = scenario(
+        'patient: each-row, missing: {values: [""]}, columns: {categories: [stage]}, '
+    )
     entries = inspect_scenario_data(chosen).dictionary.entries
     found = {each.name: each.remarks for each in entries if each.remarks}
-    assert found.keys() == {"stage", "size", "fluid"}
-    repeated = {f"data: {name}: {text}" for name, texts in found.items() for text in texts}
-    assert set(scenario_warnings(chosen).messages) == repeated
+    assert found.keys() == {"stage", "size"}
+    with pytest.raises(DataMismatchError, match="- stage: alone predicts"):
+        list_remarks(chosen)
 
 
 @pytest.mark.parametrize(("spelling", "name"), [("{}.0", "1"), ("00{}", "001")])

@@ -22,6 +22,7 @@ from tclearn.fl.readers.statistical import read_statistical
 from tclearn.loading.data import read_data
 from tests.support.formats import FORMATS, save_table
 from tests.support.program import called
+from tests.support.roles import ROLES
 from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read, start
 
 pytestmark = pytest.mark.slow
@@ -57,14 +58,17 @@ def test_a_table_that_is_split_over_all_formats_is_read_like_the_whole():
 
 def test_each_file_is_a_hospital_and_unshared_columns_are_named():
     ids = list(range(ROWS // 2))
-    save_table(patients(1, id=ids, site=["n"], weight=[60, 70], note=[1, 2]), "north.csv")
-    save_table(patients(2, id=ids, site=["s", "t"], weight_kg=[60, 70]), "south.xlsx")
-    remarks, scenario = start(["north.csv", "south.xlsx"])
+    save_table(patients(1, id=ids, weight=[60, 70], note=[1, 2]), "north.csv")
+    save_table(patients(2, id=ids, weight_kg=[60, 70]), "south.xlsx")
+    keys = "data.patient=id"
+    remarks, scenario = start(["north.csv", "south.xlsx"], keys)
     assert (scenario.hospitals, scenario.data.patient) == (("north", "south"), "id")
-    assert set(scenario.data.columns.drop) == {"weight", "weight_kg", "note", "site"}
+    assert set(scenario.data.columns.drop) == {"weight", "weight_kg", "note"}
     assert "south.xlsx lacks it, and may call it 'weight_kg'" in remarks
-    assert start("north.csv", "data.source={north: north.csv, south: south.xlsx}")[1] == scenario
-    status, out, _ = called("data", "check", "north.csv", "south.xlsx")
+    assert (
+        start("north.csv", "data.source={north: north.csv, south: south.xlsx}", keys)[1] == scenario
+    )
+    status, out, _ = called("data", "check", "north.csv", "south.xlsx", *ROLES)
     assert status == 0
     assert "south: south.xlsx" in out
 
@@ -251,14 +255,11 @@ def test_a_date_beyond_the_calendar_spoils_only_its_cell(name):
     assert read_table(path, SPEC).cells("x").to_pylist()[:2] == ["2009-07-06 00:00:00", "#VALUE!"]
 
 
-def test_patients_with_several_rows_need_their_id_in_every_file():
+def test_the_named_patients_are_needed_in_every_file():
     save_table(patients(1, patient_id=[*range(ROWS // 2)]), "a.csv")
     save_table(patients(2), "b.csv")
-    with pytest.raises(DataError, match=r"'patient_id'.*b\.csv lacks it"):
-        start(["a.csv", "b.csv"])
-    drop = "data.columns.drop=[patient_id]"
-    assert called("data", "check", "a.csv", "b.csv", "--set", drop)[0] == 2
-    assert start(["a.csv", "b.csv"], drop, "data.confirmed=[patient_id]")[1].data.patient is None
+    with pytest.raises(DataError, match=r"b\.csv.*'patient_id'"):
+        start(["a.csv", "b.csv"], "data.patient=patient_id")
 
 
 def test_a_copy_and_a_test_set_are_not_silently_taken_for_sites():

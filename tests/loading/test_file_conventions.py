@@ -21,6 +21,7 @@ from tclearn.fl.readers.statistical import read_statistical
 from tclearn.loading.data import read_data
 from tests.support.formats import save_table
 from tests.support.program import called
+from tests.support.roles import ROLES
 from tests.support.site_tables import ROWS, SPEC, model_of, patients, read, start
 
 pytestmark = pytest.mark.slow
@@ -204,9 +205,11 @@ def test_a_parquet_date_beyond_the_calendar_is_left_out_like_any_date():
 
 def test_a_run_reads_the_durations_that_the_check_of_a_frame_keeps():
     frame = patients(x=[*pd.to_timedelta([30, 0.5, None], "h")])
-    assert "data=frame," in str(tclearn.check(frame, label="outcome"))
+    assert "data=frame," in str(tclearn.check(frame, label="outcome", patient="each-row"))
     settings = ["hospitals=1", "rounds=1", "training.baselines=none", "data.partition=iid"]
-    model = tclearn.run("fedavg", "run", data=frame, label="outcome", settings=settings).model()
+    model = tclearn.run(
+        "fedavg", "run", data=frame, label="outcome", patient="each-row", settings=settings
+    ).model()
     for given in (frame, "run.csv"):
         np.testing.assert_array_equal(model.tensor(given)[:3, 0], [108_000, 1800, np.nan])
 
@@ -216,7 +219,7 @@ def test_times_in_an_unknown_zone_are_read_as_utc():
         table = arrow.Table.from_pandas(patients())
         times = arrow.array(range(0, len(table) * 10**8, 10**8), arrow.timestamp("ms", zone))
         parquet.write_table(table.append_column("seen", times), "t.parquet")
-        return called("data", "check", "t.parquet", "--set", f"data.label={SPEC.label}", "--json")
+        return called("data", "check", "t.parquet", *ROLES, "--json")
 
     expected = check("UTC")
     assert expected[0] == 0

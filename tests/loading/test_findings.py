@@ -2,7 +2,6 @@
 
 import json
 import shlex
-from pathlib import Path
 
 import numpy as np
 import pandas as pd
@@ -12,10 +11,9 @@ import tclearn
 from tclearn.fl.data import columns as column_reader
 from tclearn.fl.data.findings import STOP
 from tclearn.loading.data import read_data
-from tclearn.loading.data_check import inspect_data_file
-from tclearn.loading.data_review import scenario_warnings
 from tclearn.loading.scenario import parse
 from tests.support.program import called
+from tests.support.roles import ROLES, check_with_roles, list_remarks
 from tests.support.site_tables import model_of
 
 pytestmark = pytest.mark.slow
@@ -32,8 +30,11 @@ AGE = RNG.integers(18, 86, ROWS)
 GRADE = RNG.integers(1, 5, ROWS)
 SOME = RNG.random(ROWS) < 0.06
 DAYS = RNG.integers(1, 2000, ROWS)
-PATIENT = EVERY // 4
-IDS = RNG.choice(90_000, ROWS, replace=False)[PATIENT] + 10_000
+
+
+SURVIVAL = ("task=survival", "data.targets=[time, event]")
+OPTIONS = (*ROLES, "--set", "data.site=site")
+KEYWORDS = {"label": "outcome", "site": "site", "patient": "each-row"}
 
 
 @pytest.fixture(autouse=True)
@@ -50,9 +51,11 @@ def save(**columns):
 
 def generate(*settings):
     """Return the `data` of the generated scenario, which must read what the check describes."""
-    check = inspect_data_file("t.csv", settings)
+    check = check_with_roles("t.csv", ["data.site=site", *settings])
     assert check.first_scenario, check.stops
-    data = parse(check.first_scenario, "starter").data
+    scenario = parse(check.first_scenario, "starter")
+    list_remarks(scenario)  # a run accepts it
+    data = scenario.data
     dataset = read_data(data).with_task(check.dataset.task)
     np.testing.assert_array_equal(dataset.measurements, check.dataset.measurements)
     np.testing.assert_array_equal(dataset.labels, check.dataset.labels)
@@ -60,77 +63,27 @@ def generate(*settings):
 
 
 def list_stops(*settings):
-    check = inspect_data_file("t.csv", settings)
+    check = check_with_roles("t.csv", ["data.site=site", *settings])
     assert bool(check.stops) is not bool(check.first_scenario)
     return [finding.name for finding in check.dictionary.findings if finding.effect == STOP]
 
 
 def assert_read_as_it_is(*settings):
     data = generate(*settings)
-    assert not any((data.patient, data.missing.where, data.columns.drop, data.columns.any_case))
+    assert not any((data.missing.where, data.columns.drop, data.columns.any_case))
 
 
-def visits(**columns):
-    return save(site=SITE[PATIENT], outcome=ILL[PATIENT], **columns)
-
-
-@pytest.mark.parametrize("ids", [IDS, np.char.add("Q", IDS.astype(str))], ids=["number", "text"])
-@pytest.mark.parametrize("name", ["dossier", "nhs"])
-@pytest.mark.parametrize(
-    "traits",
-    [
-        {"born": 2020 - AGE[PATIENT]},
-        {"bmi": (BMI[PATIENT] + NOISE).round(1), "visit_id": RNG.permutation(ROWS)},
-    ],
-    ids=["constant", "alike"],
-)
-def test_a_patient_id_is_declared_whatever_its_name(name, ids, traits):
-    visits(**{name: ids}, **traits)
-    data = generate()
-    assert data.patient == name
-    assert len(np.unique(read_data(data).patients)) == ROWS // 4
-
-
-def test_a_table_of_images_gets_its_patient_id_and_the_code_of_its_outcome():
+def test_a_table_of_images_gets_the_code_of_its_outcome():
     image_module = pytest.importorskip("PIL.Image")
     paths = [f"{number}.png" for number in range(200)]
     for path, pixels in zip(
         paths, RNG.integers(256, size=(200, 4, 4), dtype=np.uint8), strict=True
     ):
         image_module.fromarray(pixels).save(path)
-    frame = visits(marker=None, dossier=IDS, born=2020 - AGE[PATIENT])[:200].assign(image=paths)
+    frame = save(marker=None)[:200].assign(image=paths)
     frame.assign(outcome=np.where(EVERY[:200] < 8, 9, frame.outcome)).to_csv("t.csv", index=False)
     data = generate()
-    assert (data.image, data.patient, data.missing.where) == (
-        "image",
-        "dossier",
-        {"outcome": ("9",)},
-    )
-
-
-def test_an_id_of_patients_who_change_their_site_is_a_stop():
-    frame = visits(dossier=IDS, born=2020 - AGE[PATIENT])
-    frame.loc[3, "site"] = "north" if frame.site[3] == "west" else "west"
-    frame.to_csv("t.csv", index=False)
-    assert list_stops() == ["dossier"]
-
-
-def test_an_id_of_something_else_is_left_out():
-    save(doctor_id=RNG.integers(100, 250, ROWS))
-    data = generate()
-    assert (data.patient, data.columns.drop) == (None, ("doctor_id",))
-
-
-def test_a_code_with_its_descriptions_is_no_patient_id():
-    district = RNG.integers(0, 60, ROWS)
-    save(district=district, urban=ILL[district], income=BMI[district])
-    assert_read_as_it_is()
-
-
-def test_a_measurement_is_no_patient_id_because_rows_are_copied():
-    frame = save(platelets=RNG.integers(100, 9000, ROWS), bmi=BMI, age=AGE)
-    pd.concat([frame, frame]).to_csv("t.csv", index=False)
-    assert_read_as_it_is()
+    assert (data.image, data.missing.where) == ("image", {"outcome": ("9",)})
 
 
 @pytest.mark.parametrize(
@@ -159,7 +112,7 @@ def test_a_code_for_a_missing_value_is_declared(values, codes):
 def test_a_code_is_declared_in_the_32_bits_that_stata_stores_by_default():
     frame = save(x=np.where(SOME, 99.9, BMI).astype(np.float32))
     frame.to_stata("t.dta", write_index=False)
-    data = parse(tclearn.check("t.dta").scenario, "starter").data
+    data = parse(tclearn.check("t.dta", **KEYWORDS).scenario, "starter").data
     assert data.missing.where == {"x": ("99.9",)}
     assert np.isnan(read_data(data).measurements[:, 1]).tolist() == [*SOME]
 
@@ -220,9 +173,9 @@ def test_a_leak_is_left_out(outcome, leak):
 @pytest.mark.parametrize(
     ("outcome", "predictor"),
     [
-        (ILL, 4 * ILL + NOISE),
+        (ILL, 3.5 * ILL + NOISE),
         (GRADE, 20 * (GRADE == 4) + NOISE),
-        (BMI, BMI + Z / 2),
+        (BMI, BMI + Z),
         ((EVERY % 100 == 0) * 1, 9 * (EVERY % 100 == 0) + NOISE),
     ],
     ids=["strong", "one easy class", "number", "six cases"],
@@ -251,7 +204,7 @@ def test_spellings_become_one_category_for_training_and_for_prediction(is_lower)
 def test_spellings_of_a_class_become_one_class():
     words = np.where(ILL, "Malignant", "Benign")
     save(outcome=np.where(SOME, np.char.upper(words), words))
-    dataset = read_data(generate())
+    dataset = read_data(generate("data.label.positive=Malignant"))
     assert (dataset.class_names, dataset.labels.tolist()) == (("Benign", "Malignant"), [*ILL])
 
 
@@ -271,43 +224,14 @@ def test_spellings_that_mean_different_things_stay_apart(values):
 
 def test_a_declaration_has_a_comment_and_is_undone_by_confirming_its_column():
     words = np.where(SOME, "male", np.where(NOISE > 0, "Male", "Female"))
-    odd_name = "left\n: #unit"
-    defects = {
-        "dossier": IDS,
-        "bmi": np.where(SOME, 999, BMI),
-        "sex": words,
-        odd_name: ILL[PATIENT],
-    }
-    visits(**defects, born=2020 - AGE[PATIENT])
-    data, lines = generate(), tclearn.check("t.csv").scenario.splitlines()
-    assert (data.patient, data.columns.any_case, len(data.columns.drop)) == ("dossier", ("sex",), 1)
+    save(bmi=np.where(SOME, 999, BMI), sex=words, **{"left\n: #unit": ILL})
+    data, lines = generate(), tclearn.check("t.csv", **KEYWORDS).scenario.splitlines()
+    names = ["bmi", "sex", *data.columns.drop]
+    assert (data.columns.any_case, len(names)) == (("sex",), 3)
     comments = " ".join(line.lstrip("# ") for line in lines if line.startswith("#"))
-    assert comments.count("To undo") == 4
-    assert all(repr(name) in comments for name in ("dossier", "bmi", "sex", *data.columns.drop))
-    assert_read_as_it_is(
-        f"data.confirmed={json.dumps(['dossier', 'bmi', 'sex', *data.columns.drop])}"
-    )
-
-
-def test_a_scenario_of_the_user_is_read_as_written_and_keeps_its_remarks():
-    save(bmi=np.where(SOME, 999, BMI), copy=ILL, crea=BMI * np.where(WEST, 88.4, 1))
-    text = "scenario: x\nhospitals: by-site\ndata: {source: t.csv, label: outcome, site: site}\n"
-    Path("mine.yaml").write_text(text)
-    status, out, _ = called("data", "check", "mine.yaml", "--json")
-    columns = {column["name"]: column for column in json.loads(out)["columns"]}
-    assert (status, columns["bmi"]["values"]["most"], columns["copy"]["role"]) == (
-        0,
-        999,
-        "feature",
-    )
-    assert [name for name in columns if columns[name]["remarks"]] == ["bmi", "copy", "crea"]
-
-    def list_warned(*settings):
-        warnings = scenario_warnings(parse(text, "mine", overrides=settings)).messages
-        return [warning.split(": ")[1] for warning in warnings]
-
-    assert list_warned() == ["bmi", "copy", "crea"]
-    assert list_warned("data.confirmed=[crea, copy]") == ["bmi"]
+    assert comments.count("To undo") == 3
+    assert all(repr(name) in comments for name in names)
+    assert_read_as_it_is(f"data.confirmed={json.dumps(names)}")
 
 
 @pytest.mark.parametrize(
@@ -320,6 +244,11 @@ def test_a_scenario_of_the_user_is_read_as_written_and_keeps_its_remarks():
         ("weight", 3 * BMI * np.where(WEST, 2.205, 1)),
         ("temp", np.where(WEST, 98.6 + NOISE, 37 + NOISE / 1.8)),
         ("age", AGE * np.where(WEST, 12, 1)),
+        ("x", BMI * np.where(WEST, 6, 1)),
+        ("x", np.where(EVERY % 100 == 0, 1 - ILL, ILL)),
+        ("x", np.where(EVERY % 50 == 0, "home", np.where(ILL, "morgue", "home"))),
+        ("x", np.where(ILL * (EVERY % 5), BMI, np.nan)),
+        ("x", np.where(EVERY % 100 == 0, 1 - ILL, ILL) * 50 + BMI),
         ("HbA1c", np.where(WEST, 10.93 * (BMI / 4 - 2.15), BMI / 4)),
         ("sex", (NOISE > 0) + WEST * 1),
         ("sex", np.array([["F", "M"], ["female", "male"]])[WEST * 1, (NOISE > 0) * 1]),
@@ -341,14 +270,13 @@ def test_an_ambiguous_column_is_a_stop_until_it_is_confirmed(name, values):
 @pytest.mark.parametrize(
     "values",
     [
-        BMI * np.where(WEST, 6, 1),
-        BMI * np.where(WEST, 2.205, 1),
+        BMI * np.where(WEST, 1.5, 1),
         BMI * np.where(WEST, 10, np.where(SITE == "south", 3, 1)),
         np.where(WEST, BMI + 243, BMI),
         np.char.add(SITE, np.where(NOISE > 0, " 1", " 2")),
         np.where(WEST, np.minimum(GRADE, 2), GRADE),
     ],
-    ids=["no conversion", "small factor", "gradual", "shift", "wards", "milder cases"],
+    ids=["moderate", "gradual", "shift", "wards", "milder cases"],
 )
 def test_sites_with_other_patients_are_no_stop(values):
     save(x=values)
@@ -362,7 +290,13 @@ def test_a_confirmed_unit_does_not_make_a_value_of_a_code():
 
 
 def test_a_hospital_for_children_is_no_stop():
-    save(age=np.where(WEST, AGE / 10, AGE))
+    years = AGE / 5
+    save(
+        age=np.where(WEST, years, AGE),
+        weight=np.where(WEST, 8 + 3 * years, 3 * BMI),
+        height=np.where(WEST, 80 + 5 * years, 170) + 8 * Z[::-1],
+        pulse=np.where(WEST, 120 - 2 * years, 72) + 9 * NOISE[::-1],
+    )
     assert_read_as_it_is()
 
 
@@ -378,62 +312,52 @@ def test_an_unreadable_cell_that_is_declared_missing_keeps_its_column():
     np.testing.assert_array_equal(column, np.where(EVERY == 7, np.nan, BMI))
 
 
-@pytest.mark.parametrize(("name", "event"), [("censor", 0), ("censor", 1), ("died", 1)])
-def test_an_event_that_may_be_swapped_is_a_stop_until_it_is_declared(name, event):
-    save(outcome=None, time=DAYS, **{name: event + 1 - ILL})
-    assert list_stops() == [name]
-    assert read_data(generate(f"data.event={event}")).targets[:, 1].tolist() == [*ILL]
-
-
 def test_an_event_that_sites_code_differently_is_a_stop():
-    save(outcome=None, time=DAYS, status=ILL + WEST)
-    assert called("data", "check", "t.csv")[0] == 2
-    assert list_stops("data.event=1") == ["status"]
+    save(outcome=None, time=DAYS, event=ILL + WEST)
+    assert called("data", "check", "t.csv", *OPTIONS[2:], *(f"--set={s}" for s in SURVIVAL))[0] == 2
+    assert list_stops(*SURVIVAL, "data.event=1") == ["event"]
 
 
 def test_a_site_whose_word_for_the_event_is_undeclared_is_a_stop():
     words = np.array([["alive", "dead"], ["A", "D"]])[WEST * 1, ILL]
-    save(outcome=None, time=DAYS, status=words)
-    assert list_stops("data.event=dead") == ["status"]
-    assert read_data(generate("data.event=[dead, D]")).targets[:, 1].tolist() == [*ILL]
+    save(outcome=None, time=DAYS, event=words)
+    assert list_stops(*SURVIVAL, "data.event=dead") == ["event"]
+    assert read_data(generate(*SURVIVAL, "data.event=[dead, D]")).targets[:, 1].tolist() == [*ILL]
 
 
 @pytest.mark.parametrize("name", ["entry", "age", "v1"])
-def test_the_start_of_follow_up_is_no_feature(name):
-    save(outcome=None, **{name: AGE}, time=(AGE + DAYS / 200).round(1), event=ILL)
-    assert generate().columns.drop == (name,)
-
-
-def test_a_column_that_would_replace_the_start_of_follow_up_is_a_stop():
-    save(outcome=None, entry=AGE, born=2015 - AGE + GRADE, time=AGE + DAYS / 200, event=ILL)
-    assert list_stops() == ["entry"]
+def test_the_start_of_follow_up_is_a_stop(name):
+    save(outcome=None, **{name: AGE}, time=(AGE + DAYS / 50).round(1), event=ILL)
+    assert list_stops(*SURVIVAL) == [name]
 
 
 @pytest.mark.parametrize("name", ["age_at_entry", "onset", "delay"])
 def test_a_feature_that_is_merely_smaller_than_all_times_stays(name):
     save(outcome=None, **{name: AGE}, time=DAYS + 100, event=ILL)
-    assert_read_as_it_is()
+    assert_read_as_it_is(*SURVIVAL)
 
 
 def test_a_stop_prints_the_dictionary_and_the_setting_that_confirms_it():
     save(**{"serum 'crea'": BMI * np.where(WEST, 88.4, 1)})
-    status, out, _ = called("data", "check", "t.csv")
+    status, out, _ = called("data", "check", "t.csv", *OPTIONS)
     assert (status, "marker" in out, "scenario:" in out) == (2, True, False)
-    status, out, _ = called("data", "check", "t.csv", "--json")
+    status, out, _ = called("data", "check", "t.csv", *OPTIONS, "--json")
     result = json.loads(out)
     assert (status, len(result["columns"]), "scenario" in result) == (2, 4, False)
 
-    check = tclearn.check("t.csv")
+    check = tclearn.check("t.csv", **KEYWORDS)
     assert (check.scenario, list(check.stops)) == ("", result["stops"])
     setting = shlex.split(check.check.obstacle.partition("--set")[2])
-    assert called("data", "check", "t.csv", "--set", *setting)[0] == 0
+    assert called("data", "check", "t.csv", *OPTIONS, "--set", *setting)[0] == 0
 
 
 def test_the_call_for_a_frame_has_the_declarations_and_the_settings():
     words = np.where(SOME, "male", np.where(NOISE > 0, "Male", "Female"))
     frame = save(bmi=np.where(SOME, 999, BMI), sex=words, copy=ILL, crea=BMI * (1 + 99 * WEST))
-    assert tclearn.check(frame).scenario == ""
-    call = tclearn.check(frame, settings={"data.confirmed": ["crea"], "rounds": 1}).scenario
+    assert tclearn.check(frame, **KEYWORDS).scenario == ""
+    call = tclearn.check(
+        frame, **KEYWORDS, settings={"data.confirmed": ["crea"], "rounds": 1}
+    ).scenario
     data = eval(call, {"tclearn": tclearn, "frame": frame}).scenario.data  # noqa: S307 (our text)
     dataset = read_data(data)
     assert (dataset.feature_names, data.confirmed) == (("marker", "bmi", "sex", "crea"), ("crea",))
@@ -450,5 +374,60 @@ def test_a_column_is_parsed_again_only_if_its_rules_change(monkeypatch):
         return read_numbers(tables, name, *rest)
 
     monkeypatch.setattr(column_reader, "read_numbers", record)
-    inspect_data_file("t.csv")
+    list_stops()
     assert sorted(names) == ["age", "bmi", "bmi", "copy", "marker"]
+
+
+@pytest.mark.parametrize("name", ["x", "patient_id", "rownames", "fold", "censor", "site_name"])
+def test_the_name_of_a_column_decides_nothing(name):
+    save(**{name: AGE})
+    assert_read_as_it_is()
+    save(**{name: RNG.permutation(ROWS)})
+    assert generate().columns.drop == (name,)
+
+
+def test_a_copy_of_a_numeric_outcome_with_errors_is_a_stop():
+    save(outcome=BMI, x=np.where(SOME, BMI[::-1], BMI))
+    assert list_stops() == ["x"]
+
+
+def test_another_endpoint_is_a_stop():
+    earlier = np.where(NOISE > 0, DAYS // 2, DAYS)
+    save(outcome=None, time=DAYS, event=ILL, a=earlier)
+    assert list_stops(*SURVIVAL) == ["a"]
+
+
+def test_a_short_delay_of_entry_is_noticed_by_a_run():
+    entry = np.minimum(AGE // 2, DAYS - 1)
+    save(outcome=None, x=entry, time=DAYS, event=ILL)
+    scenario = parse(check_with_roles("t.csv", SURVIVAL).first_scenario, "starter")
+    assert [remark.split(": ")[1] for remark in list_remarks(scenario)] == ["x"]
+
+
+def test_a_site_that_differs_in_many_columns_has_other_patients():
+    sizes = np.random.default_rng(3).normal(20, 3, (6, ROWS)).round(1)
+    save(**{f"x{index}": size * np.where(WEST, 2.2, 1) for index, size in enumerate(sizes)})
+    assert_read_as_it_is()
+    save(
+        **{f"x{index}": size * np.where(WEST, 2.2, 1) for index, size in enumerate(sizes)},
+        y=BMI * np.where(WEST, 88.4, 1),
+    )
+    assert list_stops() == ["y"]
+
+
+def test_one_setting_confirms_all_differences_between_sites_and_nothing_else():
+    near_leak = np.where(EVERY % 100 == 0, 1 - ILL, ILL)
+    save(a=BMI * np.where(WEST, 18, 1), b=(NOISE > 0) + WEST * 1, c=near_leak)
+    assert list_stops() == ["a", "b", "c"]
+    assert list_stops("data.confirmed=site-differences") == ["c"]
+
+
+def test_a_declaration_that_cannot_be_made_does_not_hold_up_the_others():
+    save(
+        who=EVERY // 2,
+        site=SITE[EVERY // 2],
+        part=np.resize(["train", "train", "test"], ROWS),
+        bmi=np.where(SOME, 999, BMI),
+    )
+    assert list_stops("data.patient=who") == ["part"]
+    assert generate("data.patient=who", "data.confirmed=part").missing.where == {"bmi": ("999",)}

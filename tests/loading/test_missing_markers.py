@@ -97,7 +97,7 @@ def test_an_outcome_is_missing_also_at_a_site_without_events():
 
 def test_a_run_stores_how_it_read_a_labelled_code():
     labelled({999: "Not tested", 0: "Not performed"}, [999, 0, 20, 30])
-    data = {"source": "a.sav", "label": "outcome", "missing.values": [""]}
+    data = {"source": "a.sav", "label": "outcome", "patient": "each-row", "missing.values": [""]}
     small = {"hospitals": 1, "rounds": 1, "model": "logistic", "training.baselines": "none"}
     run = tclearn.run({"scenario": "x", **small, "validation": "none", "data": data}, "run")
     missing, kept = run.facts.warnings[:2]
@@ -353,7 +353,13 @@ def test_a_range_in_which_another_site_measures_is_only_doubted():
 @pytest.mark.parametrize(("semantics", "value"), [(11, np.nan), (10, 998)])
 def test_a_run_stores_its_ranges_and_an_earlier_one_predicts_as_it_did(semantics, value):
     path = ranged(997, 999, [998, 20, 30])
-    data = {"source": "a.sav", "label": "outcome", "missing.values": [""], "semantics": semantics}
+    data = {
+        "source": "a.sav",
+        "label": "outcome",
+        "patient": "each-row",
+        "missing.values": [""],
+        "semantics": semantics,
+    }
     small = {"hospitals": 1, "rounds": 1, "model": "logistic", "training.baselines": "none"}
     with old_rules_allowed():
         run = tclearn.run({"scenario": "x", **small, "validation": "none", "data": data}, "run")

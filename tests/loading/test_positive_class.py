@@ -1,4 +1,4 @@
-"""The starter declares which of two classes is positive, and the classes keep their names."""
+"""The user says which of two classes is positive, and the classes keep their names."""
 
 import numpy as np
 import pytest
@@ -6,35 +6,36 @@ from PIL import Image
 
 import tclearn
 from tclearn.config.errors import ScenarioError
-from tclearn.fl.data.advice.column_warnings import collect_warnings
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import load, parse
 from tests.support.rare_outcomes import draw_patients, write_starter
+from tests.support.roles import check_with_roles, list_remarks
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("names", "log_odds"),
+    ("names", "is_asked"),
     [
-        (("well", "ill"), -1),
-        (("well", "ill"), 1),  # the names decide, although most patients are ill
-        (("survived", "died"), 1),
-        (("none", "abscess"), -1),
-        (("term", "early"), -1),  # the names say nothing, so the rarer class is positive
-        (("home", "readmitted"), -1),
-        (("nein", "ja"), 1),
-        (("no", "yes"), 1),
-        (("2", "10"), 1),
+        (("well", "ill"), True),
+        (("benign", "malignant"), True),
+        (("2", "1"), True),
+        (("nein", "ja"), False),
+        (("no", "Yes"), False),
+        (("0", "1"), False),
     ],
 )
-def test_the_positive_class_is_the_second_and_keeps_its_rows(tmp_path, names, log_odds):
-    frame = draw_patients(300, names=names, log_odds=log_odds)
-    dataset = read_data(load(write_starter(tmp_path, frame)).data)
+def test_the_positive_class_is_the_second_and_keeps_its_rows(tmp_path, names, is_asked):
+    frame = draw_patients(300, names=names, log_odds=-1)
+    frame.to_csv(tmp_path / "t.csv", index=False)
+    stops = check_with_roles(str(tmp_path / "t.csv")).stops
+    assert [stop.partition(":")[0] for stop in stops[:1]] == ["data.label.positive"] * is_asked
+    answer = [f"data.label.positive='{names[1]}'"] * is_asked
+    scenario = load(write_starter(tmp_path, frame, *answer))
+    dataset = read_data(scenario.data)
     assert dataset.class_names == names
     assert np.take(names, dataset.labels).tolist() == frame.outcome.tolist()
-    assert not collect_warnings(dataset).messages
+    assert not list_remarks(scenario)
 
 
 @pytest.mark.parametrize(
@@ -73,14 +74,14 @@ def test_folders_of_images_get_a_positive_class(tmp_path):
         (tmp_path / name).mkdir()
         for number, pixels in enumerate(rng.integers(256, size=(count, 8, 8), dtype=np.uint8)):
             Image.fromarray(pixels).save(tmp_path / name / f"{number}.png")
-    check = inspect_data_file(str(tmp_path))
+    assert check_with_roles(str(tmp_path)).stops[0].startswith("data.label.positive")
+    check = check_with_roles(str(tmp_path), ["data.label.positive=ill"])
     scenario = parse(check.first_scenario, "starter")
     dataset = read_data(scenario.data)
     assert (dataset.class_names, dataset.labels.sum()) == (("well", "ill"), 20)
     assert scenario.validation.report == "auroc"
-    assert "alphabet" not in repr(check.dictionary)
 
-    chosen = inspect_data_file(str(tmp_path), ["data.label={positive: well}"])
+    chosen = check_with_roles(str(tmp_path), ["data.label={positive: well}"])
     assert parse(chosen.first_scenario, "starter").data.positive_class == "well"
 
 
@@ -88,7 +89,13 @@ def test_folders_of_images_get_a_positive_class(tmp_path):
 def test_the_call_for_a_frame_has_the_starters_class_and_score(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     frame = draw_patients(400, log_odds=-2)
-    call = tclearn.check(frame, label="outcome", site="clinic").scenario
+    call = tclearn.check(
+        frame,
+        label="outcome",
+        site="clinic",
+        patient="each-row",
+        settings={"data.label.positive": "ill"},
+    ).scenario
     shortened = call.replace("settings=[", "settings=['rounds=1', ")
     facts = eval(shortened, {"tclearn": tclearn, "frame": frame}).facts  # noqa: S307 (our own text)
     assert (facts.performance.positive, facts.test_score_name) == ("ill", "auroc")

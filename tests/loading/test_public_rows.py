@@ -6,10 +6,10 @@ import pytest
 from tclearn.config.errors import DataMismatchError, ScenarioError
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import split_cohort
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import load
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import parse
+from tests.support.roles import check_with_roles
 from tests.support.sites import SITES, make_sites
 
 pytestmark = pytest.mark.slow
@@ -97,9 +97,9 @@ def test_a_column_that_public_rows_lack_or_code_otherwise_is_not_lost_silently(f
 
 
 def test_the_starter_names_the_share_of_public_patients_or_their_column():
-    assert "global_fraction: 20 %" in inspect_data_file("sites.csv").first_scenario
-    settings = ["data.global={site: north}"]
-    starter = inspect_data_file("sites.csv", settings).first_scenario
+    assert "global_fraction: 20 %" in check_with_roles("sites.csv").first_scenario
+    settings = ["data.global={site: north}", "data.site=site"]
+    starter = check_with_roles("sites.csv", settings).first_scenario
     assert "global_fraction" not in starter
     assert "north" in starter
     assert "hospitals: by-site" in starter

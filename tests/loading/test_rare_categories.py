@@ -123,7 +123,7 @@ def test_exports_name_no_patients_value_and_score_as_the_run_does(visits, capfd)
 
 
 def test_an_export_of_an_older_run_warns_by_column(visits):
-    visits.assign(code=visits.ill).to_csv("visits.csv", index=False)
+    visits.assign(code=visits.id // 2 % 2).to_csv("visits.csv", index=False)
     with old_rules_allowed():
         assert "pooled" not in succeed("run a.yaml --out run --set data.semantics=4")[1]
     _, said = succeed("export-model run")

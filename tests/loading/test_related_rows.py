@@ -4,13 +4,11 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from tclearn.fl.data.advice.endpoint_names import describes_event
-from tclearn.fl.data.advice.intervals import INTERVALS
+from tclearn.config.errors import DataMismatchError
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
-from tclearn.loading.data_check import inspect_data_file
-from tclearn.loading.data_review import scenario_warnings
 from tclearn.loading.scenario import parse
+from tests.support.roles import check_with_roles, list_remarks
 
 
 @pytest.fixture(autouse=True)
@@ -20,7 +18,7 @@ def _in_a_folder(tmp_path, monkeypatch):
 
 def check(frame, *settings):
     frame.to_csv("t.csv", index=False)
-    return inspect_data_file("t.csv", settings)
+    return check_with_roles("t.csv", settings)
 
 
 def intervals(*, recurs):
@@ -33,46 +31,36 @@ def intervals(*, recurs):
     return pd.DataFrame(rows, columns=["id", "a", "time", "event", "crp"])
 
 
-FORMS = {
-    "recurrent and shuffled": (True, lambda rows: rows.sample(frac=1, random_state=0)),
-    "without ids": (True, lambda rows: rows.drop(columns="id")),
-    "from the next day": (True, lambda rows: rows.assign(a=rows.a + 1)),
-    "the time is the start": (True, lambda rows: rows.assign(a=rows.time, time=rows.a)),
-    "the time is the length": (True, lambda rows: rows.assign(time=rows.time - rows.a)),
-    "only ends, backwards": (False, lambda rows: rows.drop(columns="a")[::-1]),
-    "only lengths": (False, lambda rows: rows.assign(time=rows.time - rows.pop("a"))),
-    "no name for a time": (True, lambda rows: rows.rename(columns={"time": "b"})),
-    "as in R": (False, lambda rows: rows.rename(columns={"a": "tstart", "time": "tstop"})),
+LAYOUTS = {
+    "intervals": lambda rows: rows.drop(columns="a"),
+    "visits": lambda rows: rows[["id", "crp"]].join(
+        rows.groupby("id")[["time", "event"]].transform("last")
+    ),
+    "two eyes": lambda rows: (
+        rows.groupby("id", as_index=False).last().eval("id = id // 2").drop(columns="a")
+    ),
 }
+SURVIVAL = (
+    "task=survival",
+    "data.targets=[time, event]",
+    "data.patient=id",
+    "data.global_fraction=30 %",
+)
 
 
-@pytest.mark.parametrize("form", FORMS)
-def test_intervals_of_follow_up_are_refused_with_the_remedy(form):
-    recurs, change = FORMS[form]
-    frame = change(intervals(recurs=recurs))
-    with pytest.raises(DataError, match=INTERVALS):
-        check(frame)
-    assert check(frame, "data.label=event").first_scenario
-
-
-def test_admissions_of_which_only_the_last_can_be_fatal_are_classified():
-    stays = intervals(recurs=False).drop(columns="time").rename(columns={"event": "died"})
-    assert parse(check(stays).first_scenario, "s").task == "classification"
-
-
-def test_a_written_scenario_is_warned_of_intervals():
-    intervals(recurs=True).to_csv("t.csv", index=False)
-    data = "{source: t.csv, targets: [time, event], columns: {drop: [a, id]}}"
-    scenario = parse(f"scenario: s\ntask: survival\ndata: {data}", "s")
-    assert f"data: {INTERVALS}" in scenario_warnings(scenario).messages
-
-
-def test_late_entry_two_eyes_and_repeated_outcomes_are_no_intervals():
-    whole = intervals(recurs=True).groupby("id", as_index=False).last()
-    eyes = whole.assign(id=whole.id // 2)
-    visits = pd.concat([whole, whole.assign(crp=-whole.crp)])
-    for frame in (whole.sort_values("time"), eyes, visits):
-        assert "task: survival" in check(frame).first_scenario
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_several_follow_ups_of_a_patient_stop_the_check_and_the_run_until_confirmed(layout):
+    frame = LAYOUTS[layout](intervals(recurs=True))
+    (stop,) = check(frame, *SURVIVAL).stops
+    assert stop.startswith("id: ")
+    starter = check(frame, *SURVIVAL, "data.confirmed=id").first_scenario
+    list_remarks(parse(starter, "s"))
+    with pytest.raises(DataMismatchError, match="- id: "):
+        list_remarks(parse(starter, "s", overrides=["data.confirmed=[]"]))
+    assert check(
+        frame, "data.label=event", "data.patient=id", "data.columns.drop=[time]"
+    ).first_scenario
+    assert check(frame.drop_duplicates("id"), *SURVIVAL).stops == ()
 
 
 def clinics():
@@ -86,7 +74,6 @@ def test_a_site_and_an_outcome_in_different_rows_get_their_cause(settings):
     events = pd.concat([clinics().assign(outcome=None), clinics().assign(clinic=None)])
     with pytest.raises(DataError, match="'outcome' and 'clinic' are filled in different rows"):
         check(events, "data.site=clinic", *settings)
-    assert "different rows" in " ".join(check(events, *settings).dictionary.remarks)
     with pytest.raises(DataError, match="0 of 240 rows have a value in 'clinic'"):
         check(clinics().assign(clinic=None), "data.site=clinic", *settings)
 
@@ -101,13 +88,9 @@ def test_an_empty_label_can_be_declared_negative():
         check(frame.assign(outcome=["Y", ""] * 120), "data.label=outcome")
 
 
-def test_columns_that_describe_the_site_are_left_out_unless_they_are_declared():
+def test_columns_that_describe_the_site_are_left_out_unless_they_are_confirmed():
     frame = clinics().assign(beds=[250, 900, 400] * 80, teaching=["no", "yes", "no"] * 80, rare=0)
     frame.loc[0, ["beds", "rare"]] = 520, 1
-    assert check(frame).dataset.feature_names == ("crp", "rare")
-    assert "teaching" in check(frame, "data.columns.categories=[teaching]").dataset.feature_names
-
-
-def test_non_negates_the_word_that_follows():
-    texts = ("Non-recurrence", "nonevent", "Recurrence", "Non-survivor", "Non-cancer death")
-    assert [*map(describes_event, texts)] == [False, False, True, True, True]
+    roles = ("data.site=clinic", "data.patient=record_id")
+    assert check(frame, *roles).dataset.feature_names == ("crp", "rare")
+    assert "teaching" in check(frame, *roles, "data.confirmed=[teaching]").dataset.feature_names

@@ -7,10 +7,10 @@ import pytest
 from tclearn.fl.data.advice.unit_warnings import compare_units, find_median
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
 from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.places import ROOT
+from tests.support.roles import check_with_roles
 
 pytestmark = pytest.mark.slow
 
@@ -22,23 +22,18 @@ NORMAL = np.random.default_rng(2).normal(size=len(SITES)).round(4)
 
 
 def check(folder, frame, *settings):
+    settings = ("data.label=remission", *settings) if "remission" in frame else settings
     frame.to_csv(folder / "t.csv", index=False)
-    return inspect_data_file(str(folder / "t.csv"), settings)
+    return check_with_roles(str(folder / "t.csv"), settings)
 
 
 def remarks_on(folder, **columns):
     frame = pd.DataFrame({"site": SITES, **columns, "outcome": np.resize([0, 1], len(SITES))})
-    return collect_remarks(check(folder, frame))
+    return collect_remarks(check(folder, frame, "data.site=site"))
 
 
 def names_with(role, checked):
     return [entry.name for entry in checked.dictionary.entries if entry.role == role]
-
-
-def test_the_event_of_redcap_is_no_outcome():
-    checked = inspect_data_file(str(EXPORT))
-    assert names_with("outcome", checked) == ["remission"]
-    assert "label: remission" in checked.first_scenario
 
 
 @pytest.mark.parametrize(
@@ -54,28 +49,28 @@ def test_the_event_of_redcap_is_no_outcome():
         ("response_complete", [0, 1], False),
     ],
 )
-def test_bookkeeping_is_an_outcome_only_if_declared(tmp_path, name, values, is_bookkeeping):
+def test_bookkeeping_is_a_feature_only_if_confirmed(tmp_path, name, values, is_bookkeeping):
     frame = pd.read_csv(EXPORT)
     frame[name] = np.resize(values, len(frame))
     checked = check(tmp_path, frame)
-    assert names_with("outcome", checked) == ["remission" if is_bookkeeping else name]
+    assert (name in names_with("dropped", checked)) is is_bookkeeping
     assert sum("REDCap" in remark for remark in collect_remarks(checked)) == 1
-    assert names_with("outcome", check(tmp_path, frame, f"data.label={name}")) == [name]
+    assert name in names_with("feature", check(tmp_path, frame, f"data.confirmed=['{name}']"))
 
 
 @pytest.mark.parametrize(
-    ("columns", "outcome"),
+    ("columns", "is_feature"),
     [
-        ({"outcome_complete": [0, 1]}, "outcome_complete"),
-        ({"outcome_form_complete": [0, 1]}, "remission"),
-        ({"labs_complete": [0, 2, 2], "outcome_complete": [0, 1]}, "remission"),
+        ({"outcome_complete": [0, 1]}, True),
+        ({"outcome_form_complete": [0, 1]}, False),
+        ({"labs_complete": [0, 2, 2], "outcome_complete": [0, 1]}, False),
     ],
 )
-def test_a_status_of_0_and_1_needs_a_sign_of_redcap(tmp_path, columns, outcome):
+def test_a_status_of_0_and_1_needs_a_sign_of_redcap(tmp_path, columns, is_feature):
     frame = pd.read_csv(EXPORT, usecols=["crp", "score", "remission"])
     for name, values in columns.items():
         frame[name] = np.resize(values, len(frame))
-    assert names_with("outcome", check(tmp_path, frame)) == [outcome]
+    assert ([*columns][-1] in names_with("feature", check(tmp_path, frame))) is is_feature
 
 
 def test_an_export_with_labels_may_repeat_those_of_its_forms(tmp_path):
@@ -91,7 +86,7 @@ def test_an_export_with_labels_may_repeat_those_of_its_forms(tmp_path):
 
 def test_stray_cells_are_located(tmp_path):
     with pytest.raises(DataError, match=r"column 4 .* line 121, line \d+$"):
-        inspect_data_file(str(CASES / "stray-cells/sheet.csv"))
+        check_with_roles(str(CASES / "stray-cells/sheet.csv"))
     frame = pd.read_csv(EXPORT)
     frame.loc[60:67, ""] = "ask"
     with pytest.raises(DataError, match=r"line 62, .* line 66 and 3 more$"):
@@ -119,8 +114,9 @@ def test_a_median_prints_like_that_of_numpy(values):
 
 @pytest.mark.parametrize("shape", [lambda z: z, lambda z: np.exp(2 * z), lambda z: np.exp(z) - 1.6])
 def test_sites_of_one_distribution_have_one_unit(shape):
+    by_site = dict(zip("abcdefghijkl", np.arange(240).reshape(12, 20), strict=True))
     for values in shape(np.random.default_rng(0).normal(size=(20, 12, 20))):
-        assert compare_units("x", dict(zip("abcdefghijkl", values, strict=True))) is None
+        assert compare_units("x", values.ravel(), by_site, lambda _: {"x": 1}) is None
 
 
 @pytest.mark.parametrize(
@@ -128,14 +124,14 @@ def test_sites_of_one_distribution_have_one_unit(shape):
     [
         (NORMAL * np.where(AT_A, 100, 1), "another unit"),
         (np.where(AT_A & (NORMAL > -1), 999, 5 + NORMAL), "is 999"),
-        (np.arange(len(SITES)), "counts the rows"),
+        (np.arange(len(SITES)), "number the rows"),
         (np.char.add(np.where(AT_A, "X", "x"), np.where(NORMAL > 0, "l", "s")), "letter case"),
-        (np.char.add("scanner ", SITES), "the others write"),
+        (np.char.add("scanner ", SITES), "describes the site"),
     ],
 )
 @pytest.mark.parametrize("count", [1, 4])
 def test_one_cause_gives_one_remark(tmp_path, column, words, count):
-    (remark,) = remarks_on(tmp_path, **dict.fromkeys("pqrs"[:count], column))
+    (remark,) = remarks_on(tmp_path, z=NORMAL[::-1], **dict.fromkeys("pqrs"[:count], column))
     assert words in remark
     assert ", ".join("pqrs"[:count]) in remark.replace("'", "")
 
@@ -159,7 +155,7 @@ def test_impossible_values_are_flagged_and_kept_even_if_many(tmp_path, share, fa
     values = np.where(rng.random(len(SITES)) < share, factor * fractions, fractions)
     frame = pd.DataFrame({"x": values, "outcome": np.resize([0, 1], len(SITES))})
     checked = check(tmp_path, frame)
-    assert ["far outside" in remark for remark in collect_remarks(checked)] == [True]
+    assert ["far outside" in finding.text for finding in checked.dictionary.findings] == [True]
     np.testing.assert_allclose(checked.dataset.measurements[:, 0], values)
 
 
@@ -176,23 +172,9 @@ def test_remarks_on_many_columns_do_not_bury_a_leak(tmp_path):
         outcome = np.resize([0, 1], 150)
         frame = counts.join(own).assign(stage=np.where(outcome, "ii", "none"), outcome=outcome)
         frame.to_csv(tmp_path / f"{site}.csv", index=False)
-    remarks = collect_remarks(inspect_data_file([str(tmp_path / f"{n}.csv") for n in range(2)]))
+    remarks = collect_remarks(check_with_roles([str(tmp_path / f"{n}.csv") for n in range(2)]))
     assert len(remarks) <= 8
     assert any(remark.startswith("'stage' is left out") for remark in remarks)
-
-
-def test_a_setting_of_the_scanner_is_no_patient_id(tmp_path):
-    rng = np.random.default_rng(6)
-    protocols = 2 * np.unique(SITES, return_inverse=True)[1] + (rng.random(len(SITES)) < 0.2)
-    sizes = {f"size_{axis}": 100 + 3 * rng.permutation(24)[protocols] for axis in "xyz"}
-    assert not [text for text in remarks_on(tmp_path, **sizes) if "data.patient" in text]
-
-
-def test_the_time_of_follow_up_gets_its_own_status_and_not_that_at_discharge(tmp_path):
-    days = np.random.default_rng(7).integers(1, 2000, len(SITES))
-    events = {"DSTAT": (days < 100) * 1, "FSTAT": (days < 900) * 1}
-    checked = check(tmp_path, pd.DataFrame({"BMI": 25 + NORMAL, **events, "LENFOL": days}))
-    assert names_with("outcome", checked) == ["FSTAT", "LENFOL"]
 
 
 @pytest.mark.parametrize("settings", [[], ["data.label=outcome"]])
@@ -207,11 +189,11 @@ def test_the_time_of_follow_up_gets_its_own_status_and_not_that_at_discharge(tmp
 def test_a_header_of_three_rows_is_named_as_the_cause(tmp_path, header, settings):
     (tmp_path / "t.csv").write_text(header + "\n0,1,2,3,4\n1,5,6,7,8" * 50)
     with pytest.raises(DataError, match=r"lines 1 to 3: .* 3 rows"):
-        inspect_data_file(str(tmp_path / "t.csv"), settings)
+        check_with_roles(str(tmp_path / "t.csv"), settings)
 
 
 def test_a_column_without_a_name_is_still_named_below_title_lines(tmp_path):
     header = "Registry,Stroke\nExported by,Admin\nage,dose,outcome,"
     (tmp_path / "t.csv").write_text(header + "\n50,1,0,3\n60,5,1,7" * 50)
     with pytest.raises(DataError, match="column 4 has no name in line 3"):
-        inspect_data_file(str(tmp_path / "t.csv"))
+        check_with_roles(str(tmp_path / "t.csv"))

@@ -6,12 +6,12 @@ import pytest
 import tclearn
 from tclearn.fl.models.model import from_bytes
 from tclearn.loading.data import split_cohort
-from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data
-from tclearn.loading.data_review import scenario_warnings
+from tclearn.loading.data_check import inspect_scenario_data
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.summary_parts.public_rows import describe_public_rows
 from tests.support.rare_outcomes import draw_patients, write_starter
+from tests.support.roles import check_with_roles, list_remarks
 from tests.support.studies import planned
 
 pytestmark = pytest.mark.slow
@@ -78,7 +78,7 @@ def test_the_hospitals_rows_give_the_categories_scales_and_intercepts(frame, sta
     assert scale_of(cohort, "flag") == pytest.approx([rows.flag.mean(), rows.flag.std(ddof=0)])
     assert sum(name.startswith("diagnosis=") for name in cohort.feature_names) == 20
     assert scale_of(cohort, "diagnosis=SECRET0")[1] == scenario.data.prepare.category_deviation
-    assert not scenario_warnings(scenario).messages
+    assert not list_remarks(scenario)
 
 
 @pytest.mark.parametrize(("case_count", "deviation"), [(60, 0.6), (250, 0.4), (1200, 0.2)])
@@ -135,12 +135,12 @@ def test_a_run_says_whether_the_hospitals_share_sums(tmp_path, starter, settings
 @pytest.mark.parametrize("setting", [PRIVACY, "data.prepare.fit=global"])
 def test_lost_categories_get_a_warning_that_names_only_their_column(starter, setting):
     scenario = add(starter, setting)
-    (warning,) = scenario_warnings(scenario).messages
+    (warning,) = list_remarks(scenario)
     assert warning.startswith("data: diagnosis:")
     assert "SECRET" not in warning
     assert ("federated" in warning) == (setting != PRIVACY)
     assert warning.removeprefix("data: ") in inspect_scenario_data(scenario).dictionary.remarks
-    assert not scenario_warnings(add(starter, setting, "data.global_fraction=30 %")).messages
+    assert not list_remarks(add(starter, setting, "data.global_fraction=30 %"))
 
 
 def test_a_study_warns_of_lost_categories_too(starter):
@@ -171,13 +171,15 @@ def test_a_class_that_misses_only_a_small_g_is_not_called_too_rare(
 ):
     grades = ["severe"] * case_count + [*np.resize(["mild", "moderate"], ROWS - case_count)]
     draw_patients(ROWS).assign(outcome=grades).to_csv(file := tmp_path / "t.csv", index=False)
-    check = inspect_data_file(str(file), ["data.label=outcome", "data.global_fraction=1 %"])
+    check = check_with_roles(str(file), ["data.label=outcome", "data.global_fraction=1 %"])
     assert "'severe'" in check.obstacle
     assert ("data.global_fraction" in check.obstacle) == blames_fraction
 
 
 def test_the_call_for_a_frame_prepares_it_as_a_file(frame):
-    call = tclearn.check(frame, label="grade", site="clinic").check.first_scenario
+    call = tclearn.check(
+        frame, label="grade", site="clinic", patient="each-row"
+    ).check.first_scenario
     assert 'data.prepare={"fit": "auto"' in call
 
 
@@ -193,7 +195,7 @@ def test_many_categories_are_kept_if_most_rows_have_a_frequent_one(tmp_path, cou
     # Four measurements, the frequent categories, and at most one feature for all rare ones.
     assert scenario.training.weight_decay < 4.2 * (5 + sum(n > 2 for n in counts)) / len(codes)
     if not is_kept:
-        check = inspect_data_file(str(tmp_path / "patients.csv"))
+        check = check_with_roles(str(tmp_path / "patients.csv"))
         assert any("data.columns.categories" in text for text in check.dictionary.remarks)
         kept = load(write_starter(tmp_path, frame, "data.columns.categories=[procedure]"))
         assert "procedure=op-0" in split_cohort(kept).feature_names
@@ -208,4 +210,4 @@ def test_a_wrong_mean_risk_of_one_of_three_classes_gets_a_warning(tmp_path, from
         starter, tmp_path / "run", settings=[*settings, f"model.from_zero={from_zero}"]
     )
     warnings = [text for text in run.facts.warnings or () if "risks are too high" in text]
-    assert ["'severe'" in text and "from_zero" in text for text in warnings] == [True] * warns
+    assert ["'severe'" in text for text in warnings] == [True] * warns

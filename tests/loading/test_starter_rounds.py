@@ -7,8 +7,8 @@ import pytest
 import tclearn
 from benchmarks.learning.starter.running import run_starter, write_starter
 from benchmarks.learning.starter.tables import GeneratedTable, draw_ages
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
+from tests.support.roles import check_with_roles
 
 pytestmark = pytest.mark.slow
 
@@ -18,7 +18,7 @@ SHORT, LONG = (2, 50), (10, 10)
 
 def plan(table, folder, *settings, outcome="data.targets=outcome"):
     table.to_csv(folder / "table.csv", index=False)
-    check = inspect_data_file(str(folder / "table.csv"), [outcome, "data.site=site", *settings])
+    check = check_with_roles(str(folder / "table.csv"), [outcome, "data.site=site", *settings])
     scenario = parse(check.first_scenario, "starter")
     return scenario.training.steps, scenario.rounds
 
@@ -64,7 +64,7 @@ def test_gaps_categories_and_a_sparse_column_do_not_hide_the_drift(tmp_path):
     table["sex"] = np.resize(["female", "male"], len(table))
     table.loc[::7, "volume0"] = np.nan
     table.loc[0, "rare"] = "yes"  # a row outside the sample
-    assert plan(table, tmp_path, "data.columns.categories=[rare]") == SHORT
+    assert plan(table, tmp_path, "data.columns.categories=[rare]", "data.confirmed=rare") == SHORT
 
 
 @pytest.mark.parametrize(
@@ -94,4 +94,7 @@ def test_a_wide_table_has_short_rounds_as_a_file_and_as_a_frame_but_not_with_pri
     label = "data.label=outcome"
     assert plan(table, tmp_path, outcome=label) == (3, 50)
     assert plan(table, tmp_path, "privacy.epsilon=3", outcome=label) == LONG
-    assert "'rounds=50'" in tclearn.check(table, label="outcome", site="site").scenario
+    assert (
+        "'rounds=50'"
+        in tclearn.check(table, label="outcome", site="site", patient="each-row").scenario
+    )

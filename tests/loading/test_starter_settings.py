@@ -6,10 +6,10 @@ from PIL import Image
 
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.models.model import from_bytes
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tests.support.rare_outcomes import draw_patients, write_starter
+from tests.support.roles import check_with_roles
 from tests.support.studies import learning_row
 
 
@@ -105,6 +105,6 @@ def test_the_starter_for_pictures_learns_from_small_sites(tmp_path):
         file = tmp_path / f"site-{number // 80}" / f"type-{number % 10}" / f"{number}.png"
         file.parent.mkdir(parents=True, exist_ok=True)
         Image.fromarray(pixels.clip(0, 255).astype(np.uint8)).save(file)
-    starter = inspect_data_file(str(tmp_path)).first_scenario
+    starter = check_with_roles(str(tmp_path)).first_scenario
     scenario = parse(starter, "starter", overrides=["rounds=5", "training.baselines=none"])
     assert learning_row(scenario)["test_score"] > 920_000

@@ -11,9 +11,9 @@ import tclearn
 from tclearn.config.errors import DataMismatchError, ScenarioError
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import check_data, split_cohort
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
 from tests.support.old_rules import old_rules_allowed
+from tests.support.roles import check_with_roles
 
 pytestmark = pytest.mark.slow
 
@@ -47,9 +47,13 @@ def write(source, sizes):
         frame.assign(path=paths).to_csv("scans.csv", index=False)
 
 
+def check_sites(source, settings=()):
+    return check_with_roles(source, [*["data.site=site"] * source.endswith(".csv"), *settings])
+
+
 def start(source, *settings):
     """Return the check of a source, and its starter, for which the patients must suffice."""
-    check = inspect_data_file(source, settings)
+    check = check_sites(source, settings)
     scenario = parse(check.first_scenario, "starter")
     check_data(scenario)
     return check, scenario
@@ -140,7 +144,7 @@ def test_ids_that_restart_at_each_site_are_counted_before_the_merge():
 
 def test_the_refusal_of_a_run_names_all_small_sites():
     write("table.csv", LARGE | {"a": 9, "b": 9})
-    starter = inspect_data_file("table.csv").first_scenario
+    starter = check_sites("table.csv").first_scenario
     with pytest.raises(DataMismatchError, match=r"'a'.*'b'"):
         check_data(parse(starter, "starter", overrides=["data.merge={}"]))
 
@@ -148,7 +152,9 @@ def test_the_refusal_of_a_run_names_all_small_sites():
 def test_the_call_for_a_frame_merges_and_trains_like_the_starter_of_its_file():
     frame = make_frame(LARGE | {"tiny": 9})
     frame.to_csv("table.csv", index=False)
-    call = tclearn.check(frame).scenario.replace("settings=[", "settings=['rounds=1', ")
+    call = tclearn.check(frame, label="outcome", site="site", patient="each-row").scenario.replace(
+        "settings=[", "settings=['rounds=1', "
+    )
     result = eval(call, {"tclearn": tclearn, "frame": frame})  # noqa: S307  # our own output
     _, expected = start("table.csv")
     assert result.scenario.hospitals == expected.hospitals
@@ -190,7 +196,7 @@ def test_every_key_of_the_user_is_kept(source):
     settings = ["rounds=3", "seed=9", "protocol=pbft", "training.learning_rate=0.007"]
     settings += ["data.prepare.scale=false", "data.arrivals.first=80 %", "data.test_fraction=10 %"]
     _, scenario = start(source, *settings, "hospitals=by-site")
-    plain = inspect_data_file(source).first_scenario
+    plain = check_sites(source).first_scenario
     assert scenario == parse(plain, "starter", overrides=settings)
 
 
@@ -210,7 +216,7 @@ def test_the_user_may_choose_another_division(settings, count, partition):
 
 def test_a_key_that_does_not_fit_is_kept_with_a_remark():
     write("table.csv", LARGE)
-    check = inspect_data_file("table.csv", ["hospitals=40"])
+    check = check_sites("table.csv", ["hospitals=40"])
     assert "hospitals: 40" in check.first_scenario
     assert has_remark(check, "hospitals", "at most 8")
 
@@ -227,7 +233,7 @@ def test_a_public_site_is_all_of_g_and_no_hospital(source):
 @every_source
 def test_a_public_site_that_lacks_a_class_is_named_as_the_obstacle(source):
     write(source, LARGE | {"registry": 1})
-    check = inspect_data_file(source, ["data.global={site: registry}"])
+    check = check_sites(source, ["data.global={site: registry}"])
     assert check.first_scenario == ""
     assert "given for G have none of the class '1'" in check.obstacle
 
@@ -249,7 +255,7 @@ def test_beside_a_public_site_the_validation_images_of_hospitals_stay_private():
 def test_public_images_must_be_those_of_a_site(source, value):
     write(source, LARGE)
     with pytest.raises((DataError, ScenarioError), match=r"data\.global"):
-        inspect_data_file(source, [f"data.global={value}"])
+        check_sites(source, [f"data.global={value}"])
 
 
 @pytest.mark.parametrize("members", ["'4', '5'", "'4.0', '5'", "'4', '4.0', '5'"])

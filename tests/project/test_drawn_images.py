@@ -6,7 +6,6 @@ import yaml
 
 from tclearn.config.errors import DroppedSettingWarning
 from tclearn.fl.models.model import from_bytes
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
@@ -17,6 +16,7 @@ from tests.support.campaign import CAMPAIGN, list_batches
 from tests.support.drawn_images.drawing import draw_densities, draw_lesions
 from tests.support.drawn_images.judging import GAP_MAX, judge
 from tests.support.image_files import save_pairs, save_volume, scans
+from tests.support.roles import check_with_roles
 
 pytestmark = pytest.mark.slow
 
@@ -51,7 +51,7 @@ def test_pictures_in_an_array_are_learned_as_those_in_files(tmp_path):
     for picture in pixels[1::2]:
         picture[tuple(slice(at, at + 3) for at in rng.integers(0, 22, 2))] += 3
     np.savez(tmp_path / "scans.npz", features=pixels, labels=labels)
-    text = inspect_data_file(str(tmp_path / "scans.npz"), ["hospitals=2"]).first_scenario
+    text = check_with_roles(str(tmp_path / "scans.npz"), ["hospitals=2"]).first_scenario
     scenario = parse(text, "starter", overrides=["rounds=3", "training.baselines=none"])
     assert learn(scenario, bootstrap(scenario)).on_test.coalition >= 900_000
 
@@ -62,7 +62,7 @@ def test_the_classes_of_a_few_volumes_are_learned(tmp_path):
         voxels = rng.normal(0, 1, (10, 10, 10)).astype(np.float32)
         voxels[tuple(slice(at, at + 3) for at in rng.integers(0, 8, 3))] += 4 * (number % 2)
         save_volume(tmp_path / "ab"[number % 2] / f"{number}.nii", voxels)
-    text = inspect_data_file(str(tmp_path), ["hospitals=2"]).first_scenario
+    text = check_with_roles(str(tmp_path), ["hospitals=2", "data.label.positive=b"]).first_scenario
     scenario = parse(text, "starter", overrides=["rounds=3", "training.baselines=none"])
     assert learn(scenario, bootstrap(scenario)).on_test.coalition >= 900_000
 
@@ -70,7 +70,7 @@ def test_the_classes_of_a_few_volumes_are_learned(tmp_path):
 @pytest.fixture
 def starter(tmp_path):
     save_pairs(tmp_path, "images/{}.png", "masks/{}.png", *scans(60, (16, 16)))
-    return inspect_data_file(str(tmp_path)).first_scenario
+    return check_with_roles(str(tmp_path)).first_scenario
 
 
 def test_a_unet_starts_at_the_shares_of_the_labels_without_raising_the_first_vote(starter):
@@ -86,7 +86,7 @@ def test_epochs_that_the_user_sets_replace_the_generated_steps(tmp_path, starter
         training = parse(starter, "starter", overrides=["training.epochs=7"]).training
     assert (training.epochs, training.steps) == (7, None)
     with pytest.warns(DroppedSettingWarning, match="training.steps"):
-        check = inspect_data_file(str(tmp_path), ["training.epochs=7"])
+        check = check_with_roles(str(tmp_path), ["training.epochs=7"])
     keys = yaml.safe_load(check.first_scenario)["training"]
     assert (keys["epochs"], keys.get("steps")) == (7, None)
 
@@ -111,6 +111,6 @@ def test_epochs_in_a_study_replace_the_generated_steps(tmp_path, starter, keys, 
 @pytest.mark.parametrize(("count", "hospitals"), [(28, 1), (40, 2)])
 def test_images_that_fill_only_one_hospital_get_a_remark(tmp_path, count, hospitals):
     save_pairs(tmp_path, "images/{}.png", "masks/{}.png", *scans(count))
-    check = inspect_data_file(str(tmp_path))
+    check = check_with_roles(str(tmp_path))
     assert yaml.safe_load(check.first_scenario)["hospitals"] == hospitals
     assert any("one hospital," in remark for remark in check.dictionary.remarks) == (hospitals == 1)

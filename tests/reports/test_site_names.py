@@ -30,7 +30,7 @@ SCENARIO = """
 scenario: sites
 hospitals: [site-2, ghent, site-1, {long}]
 rounds: 2
-data: {{source: {table}, label: outcome, site: clinic, partition: by-site}}
+data: {{source: {table}, label: outcome, patient: each-row, site: clinic, partition: by-site}}
 model: logistic
 signature: Ed25519
 training: {{scheme: fedavg, epochs: 1, baselines: none}}

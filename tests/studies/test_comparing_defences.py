@@ -28,7 +28,7 @@ SCENARIO = """
 scenario: mine
 rounds: 2
 hospitals: by-site
-data: {source: patients.csv, label: outcome, site: site}
+data: {source: patients.csv, label: outcome, patient: each-row, site: site}
 model: {kind: logistic}
 training: {scheme: fedavg, epochs: 1, baselines: none}
 signature: Ed25519

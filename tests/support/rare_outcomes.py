@@ -5,7 +5,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from tclearn.loading.data_check import inspect_data_file
+from tests.support.roles import check_with_roles
 
 
 def draw_patients(row_count=2000, *, names=("well", "ill"), log_odds=-3.3, strength=1.3):
@@ -23,6 +23,10 @@ def write_starter(folder: Path, frame: pd.DataFrame, *settings: str) -> Path:
     """Save a table and the scenario that `data check` prints for it; return the scenario."""
     table, scenario = folder / "patients.csv", folder / "mine.yaml"
     frame.to_csv(table, index=False)
-    check = inspect_data_file(str(table), ["data.label=outcome", "data.site=clinic", *settings])
+    is_named = {*frame["outcome"]} == {"well", "ill"} and not any(
+        "data.label" in s for s in settings
+    )
+    positive = ["data.label.positive=ill"] if is_named else []
+    check = check_with_roles(str(table), ["data.site=clinic", *positive, *settings])
     scenario.write_text(check.first_scenario, "utf-8")
     return scenario

@@ -13,8 +13,8 @@ from tclearn.fl.data.sources import read_files
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.loading.data import read_data, split_cohort
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
+from tests.support.roles import check_with_roles
 
 ROWS = 40
 SPEC = TableSpec("outcome", missing=("",))
@@ -39,7 +39,7 @@ def model_of(dataset):
 
 def start(files, *settings):
     """Return the remarks and the starter, which must read what the check has described."""
-    check = inspect_data_file(files, settings)
+    check = check_with_roles(files, settings)
     scenario = parse(check.first_scenario, "starter")
     np.testing.assert_array_equal(read_data(scenario.data).measurements, check.dataset.measurements)
     split_cohort(scenario)

@@ -33,7 +33,7 @@ def write_sites(file, sizes, rng):
             marker, pulse = rng.gauss(0, 1), rng.gauss(0, 1)
             lines.append(f"{site},{marker:.4f},{pulse:.4f},{int(marker + pulse > rng.gauss(0, 1))}")
     file.write_text("\n".join(lines))
-    return {"source": str(file), "label": "ill", "site": "site"}
+    return {"source": str(file), "label": "ill", "patient": "each-row", "site": "site"}
 
 
 def slow_scenario(seed, folder, *, features=None, overrides=()):

@@ -35,6 +35,7 @@ TABLES: Final[Mapping[str, Table]] = {
         poisoner="cleveland",
         settings=(
             "data.label=disease",
+            "data.patient=each-row",
             "data.site=site",
             "data.test={fold: test}",
             "data.columns.categories=[cp, restecg]",

@@ -44,7 +44,9 @@ def main() -> None:
         with TemporaryDirectory() as folder:
             if real := REAL_TABLES.get(name):
                 table = real.read(options.data)
-                starter = write_starter(table, real.outcomes, real.site, Path(folder))
+                starter = write_starter(
+                    table, real.outcomes, real.site, Path(folder), *real.settings
+                )
             else:
                 table = _KINDS[name].draw(_ROWS, _FIRST_SEED)
                 starter = write_starter(table, ["outcome"], "site", Path(folder))

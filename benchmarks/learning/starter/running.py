@@ -52,7 +52,7 @@ def write_starter(
     file = folder / TABLE_FILE
     table.to_csv(file, index=False)
     role = f"label={outcomes[0]}" if len(outcomes) == 1 else f"targets={json.dumps(outcomes)}"
-    roles = [f"data.{role}", *([f"data.site={site}"] if site else [])]
+    roles = [f"data.{role}", "data.patient=each-row", *([f"data.site={site}"] if site else [])]
     check = inspect_data_file(str(file), [*roles, *settings])
     if not check.first_scenario:
         raise SystemExit("\n".join((check.obstacle, *check.stops)))

@@ -20,7 +20,7 @@ class RealTable:
     unused: tuple[str, ...] = ()
     """Ids, folds, other groupings of the sites, and other outcomes."""
     settings: tuple[str, ...] = ()
-    """The answers to the stops of `data check`."""
+    """The other answers to `data check`. Unless they name a column, each row is a patient."""
 
     def read(self, folder: Path) -> pd.DataFrame:
         """Return the used columns, with every cell as the file spells it."""
@@ -28,24 +28,41 @@ class RealTable:
         return cells.drop(columns=list(self.unused))
 
 
+_SURVIVAL: Final = ("task=survival",)
+_GLOW: Final = ("data.patient=SUB_ID",)
+
 REAL_TABLES: Final = {
     "gusto": RealTable("tables/gusto.csv", ("day30",), "regl", ("grpl", "grps")),
     "nmes": RealTable("tables/nmes.csv", ("health",), "region"),
     "azpro": RealTable("tables/azpro.csv", ("los",), "hospital"),
     "medpar": RealTable("tables/medpar.csv", ("died",), "provnum"),
-    "tcga-brca": RealTable("flamby/tcga-brca.csv", ("T", "E"), "site", ("pid", "fold")),
+    "tcga-brca": RealTable("flamby/tcga-brca.csv", ("T", "E"), "site", ("pid", "fold"), _SURVIVAL),
     "opt-preterm": RealTable("tables/opt-preterm.csv", ("Preg.ended...37.wk",), "Clinic"),
     "heart": RealTable("flamby/heart.csv", ("disease",), "site", ("fold",)),
     "opt-depth": RealTable("tables/opt-depth.csv", ("V5.PD.avg",), "Clinic"),
-    "indo": RealTable("tables/indo.csv", ("outcome",), "site", ("id", "bleed")),
-    "glow": RealTable("tables/glow.csv", ("FRACTURE",), "SITE_ID", ("PHY_ID",)),
-    "glow-risk": RealTable("tables/glow.csv", ("RATERISK",), "SITE_ID", ("PHY_ID", "FRACTURE")),
+    "indo": RealTable(
+        "tables/indo.csv", ("outcome",), "site", ("id", "bleed"), ("data.label.positive=1_yes",)
+    ),
+    "glow": RealTable("tables/glow.csv", ("FRACTURE",), "SITE_ID", ("PHY_ID",), _GLOW),
+    "glow-risk": RealTable(
+        "tables/glow.csv", ("RATERISK",), "SITE_ID", ("PHY_ID", "FRACTURE"), _GLOW
+    ),
     "meps": RealTable("tables/meps.csv", ("health",), "region"),
-    "flchain": RealTable("tables/flchain.csv", ("futime", "death"), "sample.yr", ("chapter",)),
-    "aids": RealTable("tables/aids.csv", ("status",), "state", ("death",)),
-    "fcon": RealTable("tables/fcon1000.csv", ("age",), "site"),
-    "burn": RealTable("tables/burn.csv", ("DEATH",), "FACILITY"),
-    "uis": RealTable("tables/uis.csv", ("TIME", "CENSOR"), "SITE", ("ID", "Y"), ("data.event=1",)),
+    "flchain": RealTable(
+        "tables/flchain.csv", ("futime", "death"), "sample.yr", ("chapter",), _SURVIVAL
+    ),
+    "aids": RealTable(
+        "tables/aids.csv", ("status",), "state", ("death",), ("data.label.positive=D",)
+    ),
+    "fcon": RealTable("tables/fcon1000.csv", ("age",), "site", (), ("data.patient=sub_id",)),
+    "burn": RealTable("tables/burn.csv", ("DEATH",), "FACILITY", (), ("data.patient=ID",)),
+    "uis": RealTable(
+        "tables/uis.csv",
+        ("TIME", "CENSOR"),
+        "SITE",
+        ("ID", "Y"),
+        (*_SURVIVAL, "data.confirmed=LEN.T"),
+    ),
     "voices": RealTable("tables/pd_speech.csv", ("class",), None),
 }
 

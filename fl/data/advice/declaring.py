@@ -1,8 +1,8 @@
-"""Writes the declarations of findings into the column rules of a generated scenario."""
+"""Writes the declarations of findings into the column rules of a scenario."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
-from typing import Final
+from dataclasses import replace
+from typing import NamedTuple
 
 from ...errors import DataError
 from ...readers.table import Table
@@ -12,127 +12,89 @@ from ..dataset import Dataset
 from ..findings import STOP, Declaration, Finding
 from ..spec import TableSpec
 from .column_inference import infer_classes
-from .dictionary import ColumnDictionary, build_dictionary
+from .column_warnings import examine_data
 from .spellings import ANY_CASE
-
-_KEYS: Final = ("patient", "missing.where", "columns.any_case", "columns.drop")
-"""The order in which keys are tried for a column: an id or a code can make it look like a leak."""
-_PASSES_MAX: Final = 4
-"""How often the data are examined again, because one declaration can reveal another."""
 
 Declared = tuple[str, Declaration]
 """A column with its declaration."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class SettledTable:
+class SettledTable(NamedTuple):
     """A table whose clear findings are declared."""
 
     spec: TableSpec
     dataset: Dataset
-    """The data set that results from `spec`."""
-    dictionary: ColumnDictionary
-    """Its description, with the findings that remain."""
-    declarations: tuple[Declared, ...]
+    findings: list[Finding]
+    """The findings that remain."""
+    declarations: list[Declared]
 
 
 def declare_findings(
     table: Table,
     spec: TableSpec,
-    dataset: Dataset,
     read: Callable[[TableSpec], Dataset],
     *,
     given: TableSpec,
     confirmed: Sequence[str],
 ) -> SettledTable:
-    """Add the declarations of a table's findings to its rules.
+    """Add the declarations of a table's findings to its rules, until no new one is revealed.
 
-    A declaration that has an obstacle, or with which the table cannot be read, becomes a stop.
-
-    Args:
-        spec: The rules so far.
-        dataset: The table as they read it.
-        read: Reads the table by other rules.
-        given: The user's own rules, which no finding overrules.
-        confirmed: The names in `data.confirmed`.
+    A declaration that overrules `given`, the user's own rules, or with which `read` fails, becomes
+    a stop.
     """
-    dictionary = build_dictionary(dataset, table.files, spec, confirmed)
-    # The spellings of classes were merged when the label was chosen, because it is unreadable else.
+    # The spellings of classes were merged when the label was read, because it is unreadable else.
     made = [(name, ANY_CASE) for name in spec.any_case if name not in given.any_case]
-    refusals: dict[Declared, str] = {}
-    for _ in range(_PASSES_MAX):
-        tried = {*made, *refusals}
-        pending = [
-            entry for entry in list_declarations(dictionary.findings, given) if entry not in tried
-        ]
-        changed: set[str] = set()
-        for key in _KEYS:
-            batch = [(name, to) for name, to in pending if to.key == key and name not in changed]
-            if not batch:
-                continue
-            try:
-                extended = apply_declarations(table, spec, batch, given)
-                dataset = read(extended)
-            except DataError as error:
-                refusals |= dict.fromkeys(batch, strip_file_name(table, error))
-                continue
-            spec = extended
-            made += batch
-            changed.update(name for name, _ in batch)
-        if not changed:
+    kept = {*given.categories, *given.limits, *given.units, *given.dates}
+    dataset, batch_size = read(spec), None
+    refusals: dict[str, str] = {}
+    while True:  # each pass makes or refuses a new declaration, or begins to try them singly
+        findings = examine_data(dataset, spec, confirmed)
+        pending = [entry for entry in list_declarations(findings) if entry not in made]
+        overruling = (name for name, to in pending if to.key in ("test", "columns.drop"))
+        refusals |= dict.fromkeys(kept.intersection(overruling), "remove your other rule for it")
+        batch = [entry for entry in pending if entry[0] not in refusals][:batch_size]
+        if not batch:
             break
-        dictionary = build_dictionary(dataset, table.files, spec, confirmed)
+        extended = apply_declarations(spec, batch)
+        if spec.label in dict(batch):  # only two classes may be left
+            extended = infer_classes(table, extended)
+        try:
+            spec, dataset, made = extended, read(extended), made + batch
+        except DataError as error:
+            if len(batch) == 1:
+                refusals[batch[0][0]] = strip_file_name(table, error)
+            batch_size = 1
 
-    findings = stop_refused(dictionary.findings, given, refusals)
-    return SettledTable(spec, dataset, replace(dictionary, findings=findings), tuple(made))
-
-
-def list_declarations(findings: Iterable[Finding], given: TableSpec) -> Iterator[Declared]:
-    """Yield the declarations that have no obstacle, and do not contradict the user's."""
-    return (entry for entry in _list_wanted(findings, given) if not entry[1].obstacle)
-
-
-def _list_wanted(findings: Iterable[Finding], given: TableSpec) -> Iterator[Declared]:
-    kept = list_kept_features(given)
-    for finding in findings:
-        effect = finding.effect
-        if not isinstance(effect, Declaration) or (effect.key == "patient" and given.patient):
-            continue
-        if effect.key not in ("patient", "columns.drop") or finding.name not in kept:
-            yield finding.name, effect
-
-
-def list_kept_features(given: TableSpec) -> set[str]:
-    """Return the columns that the user's own rules describe as features."""
-    return {*given.categories, *given.limits, *given.units, *given.dates}
+    remaining = [
+        replace(
+            finding,
+            text=f"{finding.text}; but then, {refusals[finding.name]}",
+            effect=STOP,
+            cause="",
+        )
+        if isinstance(finding.effect, Declaration) and finding.name in refusals
+        else finding
+        for finding in findings
+    ]
+    return SettledTable(spec, dataset, remaining, made)
 
 
-def stop_refused(
-    findings: Sequence[Finding], given: TableSpec, refusals: dict[Declared, str]
-) -> tuple[Finding, ...]:
-    """Make stops of the findings whose declarations have an obstacle, or one of the `refusals`."""
-    obstacles = {entry: entry[1].obstacle for entry in _list_wanted(findings, given)} | refusals
-    return tuple(_stop_if_refused(finding, obstacles) for finding in findings)
+def list_declarations(findings: Iterable[Finding]) -> list[Declared]:
+    """Return the declarations among some findings; a column that is dropped needs no other."""
+    pairs = [
+        (entry.name, entry.effect) for entry in findings if isinstance(entry.effect, Declaration)
+    ]
+    dropped = {name for name, declaration in pairs if declaration.key == "columns.drop"}
+    return [(name, to) for name, to in pairs if name not in dropped or to.key == "columns.drop"]
 
 
-def _stop_if_refused(finding: Finding, refusals: dict[Declared, str]) -> Finding:
-    effect = finding.effect
-    if isinstance(effect, Declaration) and (refusal := refusals.get((finding.name, effect))):
-        return replace(finding, text=f"{finding.text}; but then, {refusal}", effect=STOP, cause="")
-    return finding
-
-
-def apply_declarations(
-    table: Table, spec: TableSpec, batch: Iterable[Declared], given: TableSpec
-) -> TableSpec:
-    """Return the rules of a table with some declarations; `given` are the user's own."""
+def apply_declarations(spec: TableSpec, batch: Iterable[Declared]) -> TableSpec:
+    """Return the rules of a table with some declarations."""
     for name, declaration in batch:
         match declaration.key:
-            case "patient":  # an id that was found by its name has turned out to number the rows
-                drop = spec.drop if name in given.drop else _without(spec.drop, name)
-                drop = tuple(dict.fromkeys((*drop, *filter(None, [spec.patient]))))
-                spec = replace(_without_rules(spec, name), patient=name, drop=drop)
-            case "columns.drop":
+            case "test":
+                spec = replace(_without_rules(spec, name), test={name: declaration.values})
+            case "columns.drop" if name not in spec.drop:
                 where = {key: codes for key, codes in spec.missing_where.items() if key != name}
                 spec = replace(
                     _without_rules(spec, name), drop=(*spec.drop, name), missing_where=where
@@ -144,8 +106,6 @@ def apply_declarations(
                 spec = replace(spec, missing_where={**spec.missing_where, name: codes})
                 if name in (*spec.outcomes, spec.censoring_time):
                     spec = replace(spec, drop_rows=(*_without(spec.drop_rows, name), name))
-                if name == spec.label and given.positive_class is None:  # two classes may be left
-                    spec = infer_classes(table, replace(spec, positive_class=None))
     return spec
 
 
@@ -166,23 +126,19 @@ def _without(names: Sequence[str], name: str) -> tuple[str, ...]:
 
 def explain_declarations(declarations: Iterable[Declared]) -> Iterator[tuple[str, str]]:
     """Yield what was declared and why, and how to undo it; columns with one cause are joined."""
-    merged: dict[tuple[str, str], Declaration] = {}
-    for name, declaration in declarations:
-        earlier = merged[name, declaration.key].values if (name, declaration.key) in merged else ()
-        merged[name, declaration.key] = replace(declaration, values=earlier + declaration.values)
     columns: dict[Declaration, list[str]] = {}
-    for (name, _), declaration in merged.items():
+    for name, declaration in declarations:
         columns.setdefault(declaration, []).append(name)
     for declaration, names in columns.items():
         codes = ", ".join(declaration.values)
-        action, undoing = {
-            "patient": ("identifies the patients", "move it from patient to confirmed"),
-            "missing.where": (
-                f"is missing where it is {codes}",
-                f"remove {codes} from missing.where",
-            ),
-            "columns.any_case": ("is read in any letter case", "remove it from any_case"),
-            "columns.drop": ("is left out", "remove it from drop"),
+        action = {
+            "test": f"marks the test set with {codes}",
+            "missing.where": f"is missing where it is {codes}",
+            "columns.any_case": "is read in any letter case",
+            "columns.drop": "is left out",
         }[declaration.key]
         subject = f"{'each of ' if names[1:] else ''}{format_names(names)}"
-        yield f"{subject} {action}: {declaration.reason}", undoing
+        yield (
+            f"{subject} {action}: {declaration.reason}",
+            f"move it from {declaration.key} to confirmed",
+        )

@@ -6,7 +6,6 @@ a measurement.
 """
 
 import re
-from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -99,28 +98,20 @@ def _judge(codes: Measurements, row_count: int, others: Measurements) -> bool | 
     return None
 
 
-def report_code(name: str, code: Code, *, is_outcome: bool) -> Finding:
+def report_code(name: str, code: Code) -> Finding:
     """Return the finding on a code of a column, which declares it if it is clear."""
     value = _spell(code.value)
-    doubt = "far from all others: if that marks a missing value"
-    advice = ", and add the column to data.missing.drop_rows" if is_outcome else ""
+    doubt = "far from all others: if that marks a missing value, "
+    doubt += "list it under data.missing.where, or save NaN in an array"
     return Finding(
         name,
-        f"is {value} in {code.row_count} rows, {doubt}, set data.missing.where: "
-        f"{{{name}: {value}}}{advice}",
+        f"is {value} in {code.row_count} rows, {doubt}",
         declare_code(value) if code.is_clear else REMARK,
-        cause=f"is {value} in some rows, {doubt}, list it under data.missing.where{advice}",
-        is_minor=not (code.is_clear or is_outcome),
+        cause=f"is {value} in some rows, {doubt}",
+        is_minor=not code.is_clear,
     )
 
 
 def declare_code(text: str) -> Declaration:
     """Return the declaration that a code marks a missing value."""
     return Declaration("missing.where", "that is a customary code, far from its values", (text,))
-
-
-def find_clear_codes(counts: dict[float, int]) -> Iterator[float]:
-    """Yield the clear codes among the numbers of classes, given the rows with each."""
-    values = sorted(counts)
-    codes = find_codes(np.array(values, np.float64), np.array([counts[key] for key in values]))
-    return (code.value for code in codes if code.is_clear)

@@ -18,7 +18,6 @@ from .leaks import Outcomes
 
 ANY_CASE: Final = Declaration("columns.any_case", "some of its values differ only in spelling")
 
-_EXAMPLES_MAX: Final = 3
 _GENOTYPE: Final = re.compile(r"(([a-z])[/| ]?\2 ?)+")
 """Matches pairs of alleles in lower case, such as `aa`, `a/a` and `aabb`."""
 _Z_MIN: Final = 3.3
@@ -34,9 +33,10 @@ def find_spellings(dataset: Dataset, index: int, outcomes: Outcomes) -> Iterator
             for group in groups
         )
         advice = "if they mean the same, list the column under data.columns.any_case"
-        text = f"{_describe_groups(groups, 'categories')}: {advice}"
+        text = f"{format_names(groups[0])} differ in spelling only: {advice}"
         yield Finding(name, text, REMARK if are_distinct else ANY_CASE)
-    yield from (Finding(name, text) for text in _warn_of_equal_numbers(texts, "categories"))
+    for codes in group_equal_numbers(texts)[:1]:
+        yield Finding(name, f"{format_names(codes)} are the same number, and stay apart")
 
 
 def are_genotypes(texts: Sequence[str]) -> bool:
@@ -48,24 +48,6 @@ def are_genotypes(texts: Sequence[str]) -> bool:
     return len(pairs) == len(texts) or any(
         text not in (text.lower(), text.upper()) for text in pairs
     )
-
-
-def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
-    """Warn about site names that may denote the same site."""
-    if groups := group_spellings(names):
-        yield _describe_groups(groups, "sites")
-    yield from _warn_of_equal_numbers(names, "sites")
-
-
-def _describe_groups(groups: Sequence[Sequence[str]], what: str) -> str:
-    listing = " and ".join(map(format_names, groups[:_EXAMPLES_MAX]))
-    more = " and others" if len(groups) > _EXAMPLES_MAX else ""
-    return f"{listing}{more} differ in spelling only, and are {sum(map(len, groups))} {what}"
-
-
-def _warn_of_equal_numbers(names: Sequence[str], what: str) -> Iterator[str]:
-    for codes in group_equal_numbers(names)[:_EXAMPLES_MAX]:
-        yield f"{format_names(codes)} are the same number, and stay {len(codes)} {what}"
 
 
 def _have_other_outcomes(
@@ -97,3 +79,9 @@ def _centre(values: Measurements, sites: Labels) -> Measurements:
     """Subtract the mean of each row's site."""
     means = np.bincount(sites, values) / np.maximum(np.bincount(sites), 1)
     return np.asarray(values - means[sites], np.float64)
+
+
+def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
+    """Warn about names that may denote the same site."""
+    for group in (*group_spellings(names), *group_equal_numbers(names)):
+        yield f"{format_names(group)} differ in spelling only, and are {len(group)} sites"

@@ -1,4 +1,4 @@
-"""Stacks the tables of several sites, so that one guess of their columns sees all rows."""
+"""Stacks the tables of several sites, so that one check of their columns sees all rows."""
 
 import difflib
 from collections.abc import Iterator, Mapping, Sequence
@@ -9,13 +9,10 @@ import numpy as np
 import pyarrow as arrow
 
 from ...errors import DataError
-from ...readers.cells import as_text, read_names
+from ...readers.cells import as_text
 from ...readers.table import Column, Table, fill_nulls
 from ...readers.text import fold_text, format_names, split_words
 from ..spec import TableSpec
-from .column_meanings import names_outcome
-from .endpoint_names import names_event
-from .role_names import find_patient_columns
 
 
 def stack_tables(tables: Mapping[str, Table]) -> Table:
@@ -55,11 +52,7 @@ def _stack_columns(columns: Sequence[Column]) -> Column:
 
 
 def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]:
-    """Return the columns that only some files have, each with what the others have instead.
-
-    Raises:
-        DataError: One of these columns seems to be the outcome, or the patient of several rows.
-    """
+    """Return the columns that only some files have, each with what the others have instead."""
     files = stacked.parts.values()
     reasons: dict[str, str] = {}
     for owner in files:
@@ -67,25 +60,6 @@ def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]
             if name not in (*stacked.names, *owner.index, *declared.drop, *reasons):
                 lacking = [table for table in files if name not in table.names]
                 reasons[name] = "; ".join(_describe_lack(table, name, owner) for table in lacking)
-    if not declared.outcomes and not any(map(_may_be_outcome, stacked.names)):
-        for name in filter(_may_be_outcome, reasons):
-            raise DataError(
-                f"{name!r} seems to be the outcome, but {reasons[name]}; give it one name in all "
-                "files, or choose another with --set data.label=COLUMN"
-            )
-    if declared.patient is None and not find_patient_columns(stacked.names):
-        for name in find_patient_columns([*reasons]):
-            ids = (
-                read_names(file.cells(name), declared.gaps(name))
-                for file in files
-                if name in file.names
-            )
-            if any(count > 1 for file_ids in ids for count in file_ids.counts().values()):
-                raise DataError(
-                    f"{name!r} seems to keep each patient's rows together, but {reasons[name]}; "
-                    "give it one name in all files or, if it is no patient's id, list it under "
-                    "data.columns.drop and data.confirmed"
-                )
     return reasons
 
 
@@ -103,10 +77,6 @@ def warn_of_files(stacked: Table) -> Iterator[str]:
             "each file is a site that trains, also the one named 'test': to hold it out, join "
             "the files, and add a column 'split' with the values train and test"
         )
-
-
-def _may_be_outcome(name: str) -> bool:
-    return names_outcome(name) or names_event(name)
 
 
 def _describe_lack(table: Table, name: str, owner: Table) -> str:

@@ -9,18 +9,17 @@ files are skipped in silence, other stray files with a remark; `unused_files` re
 hold data.
 """
 
-import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from itertools import islice
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from ...errors import DataError
 from ...readers.suffixes import IMAGE_SUFFIXES, LATER_PICTURE_SUFFIXES, suffix_of
-from ...readers.text import fold_text, format_names, normalise_text
+from ...readers.text import fold_text, format_names
 from ...semantics import Semantics
 from ..dataset import FOR_G, FOR_T, FREE
+from ..walking import printable_name, walk_folder
 from .description import DESCRIPTION
 from .formats import look_like_masks
 from .pairing import (
@@ -35,11 +34,6 @@ from .pairing import (
 )
 from .unused_files import refuse_converted_twins, refuse_unclaimed_masks, refuse_unread_images
 
-ENTRY_COUNT_MAX: Final = 1_000_000
-"""The most files and folders below a source folder."""
-DEPTH_MAX: Final = 4
-"""The deepest nesting of folders below a source folder."""
-
 PAIRED_SHARE_MIN: Final = 0.1
 """The smallest share of images with a mask, going by file names; below it, the masks count as stray
 files."""
@@ -49,7 +43,6 @@ _SETS: Final = {
     **dict.fromkeys(("val", "valid", "validation"), FOR_G),
     **dict.fromkeys(("test", "testing"), FOR_T),
 }
-_SYSTEM_FILES: Final = ("__macosx", "thumbs.db", "desktop.ini")
 
 
 class ImageFile(NamedTuple):
@@ -147,13 +140,13 @@ def find_images(root: Path, semantics: Semantics) -> tuple[list[FoundFile], list
     Raises:
         DataError: The folder cannot be read, has no image, or has one in an unsupported format.
     """
-    entries = list(islice(_walk(root, ()), ENTRY_COUNT_MAX + 1))
-    if len(entries) > ENTRY_COUNT_MAX:
-        raise DataError(f"{root}: more than {ENTRY_COUNT_MAX:,} files; name a folder with fewer")
+    files = [
+        FoundFile(entry.above, entry.path) for entry in walk_folder(root) if not entry.is_folder
+    ]
     skipped_suffixes = () if semantics.uses_all_images else LATER_PICTURE_SUFFIXES
     images: list[FoundFile] = []
     others: list[FoundFile] = []
-    for file in sorted(filter(None, entries), key=lambda file: relative_name(root, file.path)):
+    for file in sorted(files, key=lambda file: relative_name(root, file.path)):
         is_image = file.path.name.lower().endswith(IMAGE_SUFFIXES)
         is_read = is_image and suffix_of(file.path) not in skipped_suffixes
         (images if is_read else others).append(file)
@@ -166,33 +159,6 @@ def find_images(root: Path, semantics: Semantics) -> tuple[list[FoundFile], list
             "images, or a data file"
         )
     return images, others
-
-
-def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[FoundFile | None]:
-    """Yield each visible file, and None for each folder, so that a caller can count both."""
-    if len(above) > DEPTH_MAX:
-        raise DataError(f"{folder}: more than {DEPTH_MAX} levels of folders; name one further down")
-    try:
-        with os.scandir(folder) as scan:
-            entries = [(entry.name, entry.is_dir(), entry.is_file()) for entry in scan]
-    except OSError as error:
-        reason = str(error.strerror).lower()
-        raise DataError(f"{folder}: cannot be read ({reason}); name a readable folder") from None
-    for name, is_folder, is_file in entries:
-        if name.startswith(".") or name.lower() in _SYSTEM_FILES:
-            continue
-        if is_folder:
-            yield None
-            yield from _walk(folder / name, (*above, normalise_text(_printable(name))))
-        elif is_file or not name.lower().endswith(IMAGE_SUFFIXES):
-            yield FoundFile(above, folder / name)
-        else:
-            raise DataError(f"{folder / name}: a broken link, or not a file; replace or remove it")
-
-
-def _printable(name: str) -> str:
-    """Replace the bytes of a name that are not UTF-8."""
-    return os.fsencode(name).decode(errors="backslashreplace")
 
 
 def _label_by_folder(root: Path, images: Sequence[FoundFile]) -> tuple[ImageFile, ...]:
@@ -310,7 +276,7 @@ def _read_sites_and_sets(root: Path, chains: Sequence[tuple[str, ...]]) -> list[
 
 def relative_name(root: Path, path: Path) -> str:
     """Return a path below a folder as text that is the same on every system."""
-    return normalise_text(_printable(path.relative_to(root).as_posix()))
+    return printable_name(path.relative_to(root).as_posix())
 
 
 def _format_paths(root: Path, paths: Sequence[Path]) -> str:

@@ -4,7 +4,6 @@ The pattern is a regular expression. The id is its first group or, without one, 
 Arrow's RE2 evaluates it in linear time, so that no scenario can make an audit hang.
 """
 
-import os
 import re
 from collections.abc import Sequence
 from dataclasses import replace
@@ -12,10 +11,11 @@ from dataclasses import replace
 import numpy as np
 
 from ...errors import DataError
-from ...readers.text import format_names, normalise_text
+from ...readers.text import format_names
 from ..dataset import Dataset
 from ..patient_ids import canonical_id
 from ..timeline import PatientIds
+from ..walking import printable_name
 
 
 def find_patient_ids(files: Sequence[str], pattern: str) -> PatientIds:
@@ -27,8 +27,8 @@ def find_patient_ids(files: Sequence[str], pattern: str) -> PatientIds:
     import pyarrow as arrow
     from pyarrow import compute
 
-    printable = [os.fsencode(file).decode(errors="backslashreplace") for file in files]
-    names = arrow.array([normalise_text(file.rpartition("/")[2]) for file in printable])
+    printable = [*map(printable_name, files)]
+    names = arrow.array([file.rpartition("/")[2] for file in printable])
     try:
         group = r"\2" if re.compile(pattern).groups else r"\1"
         ids = compute.replace_substring_regex(names, f"(?s)^.*?({pattern}).*$|^.*$", group)

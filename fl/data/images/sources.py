@@ -1,7 +1,6 @@
 """Builds a data set from folders of images, or from tables with the paths of images."""
 
 import os
-import re
 import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -39,7 +38,6 @@ _ROWS_INSPECTED: Final = 100
 _INVERTED: Final = (
     "its images look like negatives of the other sites' images; save all with the same polarity"
 )
-_MASK_COLUMN: Final = re.compile(r"mask|label|seg|truth|annotation|(\b|_)gt(\b|_)", re.IGNORECASE)
 
 
 def read_folders(
@@ -114,7 +112,9 @@ def with_comparisons(dataset: Dataset) -> Dataset:
         return dataset
     dataset = replace(dataset, originals=find_originals(dataset.measurements))
     remarks = (*remark_on_labels(dataset), *remark_on_copies(dataset))
-    stops = (Finding(site, _INVERTED, STOP) for site in find_inverted_sites(dataset))
+    stops = (
+        Finding(site, _INVERTED, STOP, compares_sites=True) for site in find_inverted_sites(dataset)
+    )
     return replace(
         dataset, remarks=(*dataset.remarks, *remarks), findings=(*dataset.findings, *stops)
     )
@@ -180,7 +180,7 @@ def with_listed_images(
 
 
 def find_path_columns(table: "Table", declared: TableSpec) -> TableSpec:
-    """Add to the declarations the columns of images and masks, if the table has such."""
+    """Add to the declarations the column of images, if the table has one."""
     from ...readers.cells import read_names  # Arrow loads here
 
     def has_paths(name: str) -> bool:
@@ -189,10 +189,8 @@ def find_path_columns(table: "Table", declared: TableSpec) -> TableSpec:
         return 2 * sum(text.lower().endswith(IMAGE_SUFFIXES) for text in texts) > len(texts)
 
     columns = [name for name in table.names if name not in declared.drop and has_paths(name)]
-    masks = (name for name in columns if _MASK_COLUMN.search(name) and name != declared.image)
-    mask = declared.mask or (None if declared.outcomes or len(columns) < 2 else next(masks, None))
-    image = declared.image or next((name for name in columns if name != mask), None)
-    return replace(declared, image=image, mask=mask)
+    image = declared.image or next((name for name in columns if name != declared.mask), None)
+    return replace(declared, image=image)
 
 
 def read_paths(table: "Table", column: str, spec: TableSpec) -> list[Path]:

@@ -38,7 +38,8 @@ def run(
             The other keys of `data` stay, as far as they apply to the frame.
         label: The outcome column of `data`.
         site: The site column of `data`; each site becomes a hospital.
-        patient: The column of patient ids in `data`.
+        patient: The column of patient ids in `data`, or ``"each-row"`` if no patient has several
+            rows. A frame needs one of the two.
         workers: The number of worker processes, which does not affect the results. By default,
             a large model uses one per CPU, and a small one trains in this process.
         on_result: A function that gets each block's row of `rounds`, as a dictionary, when the
@@ -82,9 +83,9 @@ def check(
 
     Args:
         data: A frame, or the path of a table or of a scenario.
-        label: The outcome column; guessed from the names if absent.
-        site: The site column; guessed from the names if absent.
-        patient: The column of patient ids; guessed from the names and values if absent.
+        label: The outcome column. Without it, the result lists the columns that could fit.
+        site: The site column. Without it, the patients are divided at random.
+        patient: The column of patient ids, or ``"each-row"`` if no patient has several rows.
         settings: Further choices, as in `run`, such as ``{"data.confirmed": ["weight"]}``.
 
     Raises:
@@ -94,7 +95,7 @@ def check(
     Examples:
         >>> import pandas as pd
         >>> frame = pd.DataFrame({"age": [None, *range(41, 80)], "relapse": [0, 1] * 20})
-        >>> columns = tclearn.check(frame, label="relapse").columns
+        >>> columns = tclearn.check(frame, label="relapse", patient="each-row").columns
         >>> print(columns.loc["age", "missing"])
         1
     """

@@ -3,7 +3,7 @@
 import os
 import re
 import signal
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from functools import cache, partial
 from pathlib import Path
@@ -78,10 +78,9 @@ def run_from_source(
             )
         overrides = with_seed(to_cli_settings(settings, folder), seed)
         with _discarding_unused_frame(folder, data):
-            warn = cache(write_stderr)  # the review of a frame repeats some warnings
-            scenario, notes = _load_scenario(document, overrides, data, roles, folder, warn)
+            scenario, notes = _load_scenario(document, overrides, data, roles, folder)
             with document.locating():
-                notes += review_data([scenario], warn)
+                review_data([scenario], write_stderr)
             repeat = None
             if data is None and is_named(source):
                 repeat = command_line(
@@ -145,6 +144,7 @@ def run_study_from_source(
     with (
         heartbeat(Status()) as status,
         nullcontext(out) if out else _reserve_folder(None, default) as folder,
+        _discarding_unused_frame(folder, data),
     ):
         document = read_python_source(source, "study", folder)
         overrides = to_cli_settings(settings, folder)
@@ -155,10 +155,7 @@ def run_study_from_source(
         else:
             from .study_frame import plan_on_frame
 
-            with _discarding_unused_frame(folder, data):
-                planned = plan_on_frame(
-                    document, with_seed(overrides, seed), data, roles, folder, warn
-                )
+            planned = plan_on_frame(document, with_seed(overrides, seed), data, roles, folder)
         has_code = any(family.task.code for family in planned.families)
         if has_code and not resume and (folder / SUMMARY_FILE).exists():
             raise StudyError(
@@ -220,12 +217,11 @@ def measure_tolerance_of_source(
 
     default = STUDIES_FOLDER / f"{_read_name(source, 'scenario')}-threshold"
     place = nullcontext(out or default) if resume else _reserve_folder(out, default)
-    with heartbeat(Status()) as status, place as folder:
+    with heartbeat(Status()) as status, place as folder, _discarding_unused_frame(folder, data):
         document = read_python_source(source, "scenario", folder)
         overrides = with_seed(to_cli_settings(settings, folder), seed)
         warn = cache(write_stderr)
-        with _discarding_unused_frame(folder, data):
-            scenario, notes = _load_scenario(document, overrides, data, roles, folder, warn)
+        scenario, notes = _load_scenario(document, overrides, data, roles, folder)
         try:
             with (
                 document.locating(),
@@ -265,24 +261,16 @@ def _load_scenario(
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
     folder: Path,
-    warn: Callable[[str], None],
 ) -> tuple[Scenario, tuple[str, ...]]:
-    """Return the scenario and the notes already printed about it; warn about the frame."""
+    """Return the scenario and the notes already printed about it."""
     if data is None:
         _warn_of_unused_roles(roles)
-        scenario = scenario_from(document, settings)
-        return scenario, announce_notes(document, scenario, write_stderr)
+    else:
+        from tclearn.simulation.runs.writing.dataframe_input import use_frame  # loads pandas
 
-    from tclearn.loading.frame_check import review_frame
-    from tclearn.simulation.runs.writing.dataframe_input import use_frame
-
-    scenario = scenario_from(document, use_frame(document, data, folder, roles, settings))
-    notes = announce_notes(document, scenario, write_stderr)
-    with document.locating():
-        scenario, frame_warnings = review_frame(scenario)
-    for warning in frame_warnings:
-        warn(warning)
-    return scenario, notes
+        settings = use_frame(document, data, folder, roles, settings)
+    scenario = scenario_from(document, settings)
+    return scenario, announce_notes(document, scenario, write_stderr)
 
 
 @contextmanager

@@ -1,6 +1,6 @@
 """Plans a study on a caller's data frame instead of the study's own data."""
 
-from collections.abc import Callable, Mapping, Sequence, Set
+from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
@@ -9,12 +9,9 @@ from typing import Any
 from pandas import DataFrame
 
 from tclearn.config.overrides.changes import split_setting
-from tclearn.config.overrides.frame_section import list_declared
 from tclearn.config.parsing.document import Document, find
-from tclearn.fl.readers.text import match_spelling
-from tclearn.loading.frame_check import review_frame
 from tclearn.loading.scenario import complete_document
-from tclearn.simulation.runs.writing.dataframe_input import find_ids_in_index, use_frame
+from tclearn.simulation.runs.writing.dataframe_input import use_frame
 from tclearn.studies.definition.axes import list_settings
 from tclearn.studies.definition.plan import StudyPlan, plan
 from tclearn.studies.definition.source import StudyFile, study_from
@@ -27,7 +24,6 @@ def plan_on_frame(
     frame: DataFrame,
     roles: Mapping[str, str | None],
     place: Path,
-    warn: Callable[[str], None],
 ) -> StudyPlan:
     """Save a data frame next to the folder `place`, and plan a study whose cells all train on it.
 
@@ -48,18 +44,6 @@ def plan_on_frame(
     tree: dict[str, Any] = deepcopy(dict(file.scenario))
     scenario = Document(document.file, tree, folder=file.folder, notes=file.document.notes)
     complete_document(scenario, use_frame(scenario, frame, place, roles, settings_after_frame))
-    study_plan = plan(replace(file, scenario=tree))
-
-    # Only a checked scenario shows whether the frame marks a test set of its own.
-    first = study_plan.families[0].task.scenario
-    reviewed, frame_warnings = review_frame(first)
-    for warning in frame_warnings:
-        warn(warning)
-    dropped = find(tree, ("data", "columns", "drop")) or ()
-    _check_index_is_no_feature(study_plan, find_ids_in_index(frame).intersection(dropped))
-    if reviewed.data.test == first.data.test:
-        return study_plan
-    tree["data"]["test"] = {column: list(values) for column, values in reviewed.data.test.items()}
     return plan(replace(file, scenario=tree))
 
 
@@ -68,17 +52,6 @@ def _follows_frame(setting: str, document: Document) -> bool:
     key = split_setting(setting)[0].strip()
     section = key.removeprefix("scenario.").partition(".")[0]
     return section in ("data", "hospitals") and find(document.tree, ("sweep", key)) is None
-
-
-def _check_index_is_no_feature(study_plan: StudyPlan, ids: Set[str]) -> None:
-    """Reject an axis that undoes the dropping of `ids`, the stored levels of a frame's index."""
-    for family in study_plan.families:
-        declared = list_declared(family.task.scenario.data)
-        if undeclared := [name for name in ids if match_spelling(name, declared) not in declared]:
-            raise StudyError(
-                f"{study_plan.file.document.file}: an axis replaces data.columns.drop, so the "
-                f"DataFrame's index {min(undeclared)!r} would be a feature; add it to each value"
-            )
 
 
 def _check_uses_frame(file: StudyFile) -> None:

@@ -1,54 +1,58 @@
 """Reviews the user's files before new training starts: in a run, a study or a threshold.
 
-Opening and auditing stored results never come here, nor does resuming a run. A study or threshold
-resumes only under the version that has reviewed it. So a new refusal breaks no stored result.
+They stop for all that `data check` would declare or stop for. Opening and auditing stored results
+never come here, nor does resuming a run. A study or threshold resumes only under the version that
+has reviewed it. So a new refusal breaks no stored result.
 """
 
-from collections.abc import Callable, Iterable
+import json
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from typing import Any
+
+import numpy as np
 
 from tclearn.config.errors import DataMismatchError
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.data_section import DataSection
+from tclearn.config.schema.data_section import EACH_ROW, DataSection
 from tclearn.errors import Error
-from tclearn.fl.data.advice.column_warnings import DataWarnings, collect_warnings
-from tclearn.fl.errors import DataError
-from tclearn.fl.readers.suffixes import TABLE_SUFFIXES, suffix_of
-from tclearn.fl.tasks import CLASSIFICATION, TASKS
+from tclearn.fl.data import Dataset
+from tclearn.fl.data.advice.column_warnings import examine_data
+from tclearn.fl.data.advice.questions import ask_for_patients
+from tclearn.fl.data.advice.spellings import warn_of_site_names
+from tclearn.fl.data.findings import REMARK, SITE_DIFFERENCES, Finding, Question, join_findings
+from tclearn.fl.tasks import TASKS
+from tclearn.formatting.shell import command_line
 
-from .data import account_for_rows, read_data, remark_on_lost_categories
+from .data import account_for_rows, apply_task, read_data, remark_on_lost_categories
 from .data_digest import describe_reading
-from .site_files import read_site_tables
-from .table_spec import build_table_spec
+from .table_spec import as_scenario_keys, build_table_spec
 
 
-def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> tuple[str, ...]:
-    """Pass each warning on the data to `warn` once, and return the notes that results store.
+def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> None:
+    """Refuse data that are not settled, and pass each remark on them to `warn` once.
 
     Of the scenarios that read the same data in the same way, the first is reviewed in full. The
     others add their remarks on arrivals and withdrawals; a study's plan notes lost categories.
 
     Raises:
         DataError: The data cannot be read.
-        DataMismatchError: The rows of a patient would be split, or do not fit the scenario.
+        DataMismatchError: A finding is neither settled nor confirmed, or the data do not fit.
     """
     by_reading: dict[tuple[str, str], dict[str, Scenario]] = {}
     for scenario in scenarios:
         if scenario.data.files:
             timelines = by_reading.setdefault((describe_reading(scenario.data), scenario.task), {})
             timelines.setdefault(_describe_timeline(scenario), scenario)
-    found = []
+    remarks: list[str] = []
     for timelines in by_reading.values():
         first, *others = timelines.values()
-        refuse_undeclared_patients(first.data)
-        found.append(scenario_warnings(first))
+        remarks += _review(first)
         for scenario in others:
             with suppress(Error):  # the check of the study's cells reports it, and names the cell
-                _, remarks = account_for_rows(scenario, read_data(scenario.data))
-                found.append(DataWarnings(_name_section(remarks)))
-    for message in dict.fromkeys(message for warnings in found for message in warnings.messages):
-        warn(message)
-    return tuple(dict.fromkeys(note for warnings in found for note in warnings.notes))
+                remarks += account_for_rows(scenario, read_data(scenario.data))[1]
+    for remark in dict.fromkeys(remarks):
+        warn(f"data: {remark}")
 
 
 def _describe_timeline(scenario: Scenario) -> str:
@@ -57,59 +61,90 @@ def _describe_timeline(scenario: Scenario) -> str:
     return keys + scenario.data.model_dump_json(include={"arrivals"})
 
 
-def refuse_undeclared_patients(data: DataSection, *, is_frame: bool = False) -> None:
-    """Raise `DataMismatchError` if `data` omits the patients of a table with several rows each.
-
-    Args:
-        is_frame: Whether the table was a data frame. All of its text columns are declared as
-            categories, so that tells nothing about them.
-    """
-    is_table = any(suffix_of(path) in TABLE_SUFFIXES for path in data.files.values())
-    if not is_table or data.patient is not None:
-        return
-    from tclearn.fl.data.advice.declaring import list_kept_features  # Arrow loads here
-    from tclearn.fl.data.advice.patient_search import find_undeclared_patients
-
-    dataset, spec = read_data(data), build_table_spec(data)
-    table, _ = read_site_tables(data.files, spec)
-    kept = list_kept_features(spec).difference(spec.categories if is_frame else ())
-    found = find_undeclared_patients(dataset, table, spec, confirmed=data.confirmed, kept=kept)
-    if found is None:
-        return
-    name, reason = found
-    remedy = f"give patient={name!r}" if is_frame else f"set data.patient to {name!r}"
-    if name in spec.drop:
-        remedy += " instead of dropping it"
-    raise DataMismatchError(
-        ("data", "patient"),
-        f"{name!r} seems to identify patients, because {reason}. A model would be scored on "
-        f"patients that it was trained on; {remedy}, or list it under data.confirmed if it is no "
-        "patient's id",
-    )
-
-
-def data_warnings(data: DataSection, task: str = CLASSIFICATION.name) -> DataWarnings:
-    """Return what was skipped in the files of a scenario, names that may be misread, and leaks."""
-    if not data.files:
-        return DataWarnings()
+def _review(scenario: Scenario) -> Iterator[str]:
+    """Yield the remarks on a scenario's files, unless they are refused."""
+    data = scenario.data
+    # The reader would refuse an undeclared column of ids, and advise dropping it.
+    for question in list_patient_questions(data):
+        raise DataMismatchError(
+            ("data", "patient"),
+            f"missing; {question.text}. The line to add under data is `patient: "
+            f"{'PATTERN' if data.folders else 'COLUMN'}` or `patient: {EACH_ROW}`; with a data "
+            "frame, give the argument patient",
+        )
     dataset = read_data(data)
-    if task in TASKS:  # a warning runs no code
-        with suppress(DataError):  # the run reports it
-            dataset = dataset.with_task(TASKS[task])
-    messages, notes = collect_warnings(dataset, data.label_column, data.confirmed)
-    return DataWarnings(_name_section(messages), _name_section(notes))
+    if scenario.task in TASKS:  # a review runs no code
+        dataset = apply_task(dataset, scenario.task)
+    findings = examine_section(data, dataset)
+    if unsettled := [finding for finding in findings if finding.effect != REMARK]:
+        points = (f"\n- {message}" for message in join_findings(unsettled))
+        raise DataMismatchError(
+            ("data",), f"{advise_on_scenario(data, unsettled)}{''.join(points)}"
+        )
+
+    if dataset.patients is not None and data.patient is not None:
+        yield f"{len(dataset)} rows of {len(np.unique(dataset.patients))} patients"
+    yield from dataset.remarks
+    yield from warn_of_site_names(dataset.site_names)
+    yield from join_findings(finding for finding in findings if not finding.is_minor)
+    yield from account_for_rows(scenario, dataset)[1]
+    yield from remark_on_lost_categories(scenario, dataset)
 
 
-def scenario_warnings(scenario: Scenario) -> DataWarnings:
-    """Return `data_warnings`, and the remarks on how a run uses the rows of the user's files."""
-    if not scenario.data.files:
-        return DataWarnings()
-    messages, notes = data_warnings(scenario.data, scenario.task)
-    dataset = read_data(scenario.data)
-    _, remarks = account_for_rows(scenario, dataset)
-    remarks += tuple(remark_on_lost_categories(scenario, dataset))
-    return DataWarnings((*messages, *_name_section(remarks)), notes)
+def list_patient_questions(data: DataSection) -> list[Finding]:
+    """Return the question who the patients are, if a table or a folder lacks the answer."""
+    is_open = data.patient is None and (data.has_tables or data.folders)
+    return [ask_for_patients(of_folder=bool(data.folders))] if is_open else []
 
 
-def _name_section(texts: Iterable[str]) -> tuple[str, ...]:
-    return tuple(f"data: {text}" for text in texts)
+def examine_section(data: DataSection, dataset: Dataset) -> list[Finding]:
+    """Return the findings on the data that a section has read, which have their task."""
+    spec = build_table_spec(data) if data.has_tables else None
+    return [*list_patient_questions(data), *examine_data(dataset, spec, data.confirmed)]
+
+
+def advise_on_scenario(data: DataSection, unsettled: Sequence[Finding]) -> str:
+    """Introduce the findings that stop a run, with the settings that settle or confirm them."""
+    from tclearn.fl.data.advice.declaring import apply_declarations, list_declarations  # Arrow
+
+    spec = build_table_spec(data)
+    declared = apply_declarations(spec, list_declarations(unsettled))
+    settings = [*list_answers(unsettled)]
+    settings += _list_changes("data", as_scenario_keys(spec), as_scenario_keys(declared))
+    advice = "Nothing can run, because a wrong guess would spoil the model. Settle each point below"
+    if settings:
+        advice += f", such as with {format_settings(settings)}"
+    if confirmation := format_confirmation(data, unsettled):
+        advice += f", or confirm the data as they are with {confirmation}"
+    return advice
+
+
+def _list_changes(path: str, old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a setting for each key of `data`, or of `columns` and `missing`, with a new value."""
+    for key in {**new, **old}:
+        if path == "data" and key in ("columns", "missing"):
+            yield from _list_changes(f"data.{key}", old.get(key, {}), new.get(key, {}))
+        elif old.get(key) != new.get(key):
+            value = new[key] if key in new else type(old[key])()
+            yield f"{path}.{key}={json.dumps(value, ensure_ascii=False)}"
+
+
+def list_answers(findings: Iterable[Finding]) -> Iterator[str]:
+    """Yield the setting, with its placeholder, that answers each question among some findings."""
+    return (entry.effect.setting for entry in findings if isinstance(entry.effect, Question))
+
+
+def format_confirmation(data: DataSection, findings: Iterable[Finding]) -> str:
+    """Return the option that confirms some findings too; empty if all are questions."""
+    names = [
+        SITE_DIFFERENCES if finding.compares_sites else finding.name
+        for finding in findings
+        if not isinstance(finding.effect, Question)
+    ]
+    entries = json.dumps([*dict.fromkeys((*data.confirmed, *names))], ensure_ascii=False)
+    return format_settings([f"data.confirmed={entries}"]) if names else ""
+
+
+def format_settings(settings: Iterable[str]) -> str:
+    """Return the options that make some settings, as a shell takes them."""
+    return command_line(word for setting in settings for word in ("--set", setting))

@@ -1,4 +1,7 @@
-"""Turns the `data` section of a scenario into the column rules by which a table is read."""
+"""Turns the `data` section of a scenario into the column rules of a table, and back."""
+
+from collections.abc import Mapping
+from typing import Any
 
 from tclearn.config.schema.data_section import DataSection, LabelSection
 from tclearn.fl.data.spec import TableSpec
@@ -50,3 +53,47 @@ def build_table_spec(data: DataSection) -> TableSpec:
         sheet=data.sheet,
         semantics=data.behaviour,
     )
+
+
+def as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
+    """Return the column rules as scenario keys, omitting empty ones."""
+    label: Any = spec.label
+    if spec.positive:
+        label = {"column": label, "positive": spec.positive, "negative": spec.negative}
+    elif spec.positive_class is not None:
+        label = {"column": label, "positive": spec.positive_class}
+    missing = {"values": spec.missing, "where": spec.missing_where, "drop_rows": spec.drop_rows}
+    columns = {
+        "drop": spec.drop,
+        "categories": spec.categories,
+        "any_case": spec.any_case,
+        "limits": spec.limits,
+        "units": spec.units,
+        "dates": spec.dates,
+    }
+    keys = {
+        "label": label,
+        "targets": spec.targets,
+        "event": spec.event,
+        "censored": spec.censored,
+        "censoring_time": spec.censoring_time,
+        "findings": {"present": spec.present, "absent": spec.absent},
+        "test": spec.test,
+        "global": spec.public,
+        "site": spec.site,
+        "patient": spec.patient,
+        "missing": missing,
+        "columns": columns,
+        "merge": spec.merge,
+        "decimal": spec.decimal,
+        "encoding": spec.encoding,
+        "sheet": spec.sheet,
+    }
+    return {key: value for key, entry in keys.items() if (value := compact(entry))}
+
+
+def compact(value: Any) -> Any:
+    """Return a value in its YAML form, without empty entries."""
+    if isinstance(value, Mapping):
+        return {key: short for key, entry in value.items() if (short := compact(entry))}
+    return list(value) if isinstance(value, tuple) else value

@@ -213,7 +213,7 @@ hospitals: 4
 signature: Ed25519
 protocol: {name: majority}
 ledger: {witnesses: 1}
-data: {source: wide.csv, label: y}
+data: {source: wide.csv, label: y, patient: each-row}
 model: logistic
 training: {scheme: fedavg, learning_rate: 0.002}
 """

@@ -4,6 +4,6 @@ rounds: 1
 hospitals: 3
 signature: Ed25519
 ledger: {witnesses: 1}
-data: {source: ages.csv, label: outcome}
+data: {source: ages.csv, label: {column: outcome, positive: ill}, patient: each-row}
 model: {kind: logistic}
 training: {scheme: fedavg, epochs: 3, learning_rate: 0.1}

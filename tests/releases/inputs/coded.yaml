@@ -3,7 +3,7 @@ rounds: 1
 hospitals: 3
 signature: Ed25519
 ledger: {witnesses: 1}
-data: {source: coded.dta, label: label}
+data: {source: coded.dta, label: label, patient: each-row}
 model: logistic
 network:
   latency: 20 ms

@@ -6,6 +6,7 @@ ledger: {witnesses: 1}
 data:
   source: patients.csv
   label: outcome
+  patient: each-row
   missing: {values: ["99"]}
   columns: {categories: [region, ward]}
 model: {kind: logistic}

@@ -6,6 +6,7 @@ ledger: {witnesses: 1}
 data:
   source: coded.dta
   label: label
+  patient: each-row
   partition: uneven.py:split
   prepare: {fit: auto, impute: mean, category_deviation: 0.5}
 model: {kind: logistic, from_zero: weights}

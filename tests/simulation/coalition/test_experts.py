@@ -84,7 +84,13 @@ def test_a_site_with_many_gaps_is_suspended_and_no_record_travels(tmp_path):
             cells[1:] = [""] * 3
         lines.append(f"s{row % 4},{','.join(cells)},{int(values[0] > 0)}")
     (tmp_path / "t.csv").write_text("\n".join(lines))
-    data = {"source": str(tmp_path / "t.csv"), "label": "y", "site": "site", "partition": "by-site"}
+    data = {
+        "source": str(tmp_path / "t.csv"),
+        "label": "y",
+        "patient": "each-row",
+        "site": "site",
+        "partition": "by-site",
+    }
     data["missing"] = {"values": [""]}
     done = run(tmp_path, rounds=3, data=data, review={"reviewers": 2, "every": 9})
     check_harmless(done)

@@ -15,7 +15,7 @@ from tests.support.recorded import SMALL, recorded
 from tests.support.systems import needs_links
 
 TEXT = f"""{SMALL}
-data: {{source: ../ward.csv, label: ill, test_fraction: 0 %}}
+data: {{source: ../ward.csv, label: ill, patient: each-row, test_fraction: 0 %}}
 secrets: seed
 costs: mine.yaml
 network: {{graph: net.graphml}}

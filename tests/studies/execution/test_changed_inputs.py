@@ -69,7 +69,7 @@ TEXTS = {
 }
 TABLE = {"data": {"source": "rows.csv", "label": "ill", "patient": "id"}}
 FOLDER = {"data": {"source": "scans/"}}
-LISTED = {"data": {"source": "scans.csv", "label": "ill", "image": "scan"}}
+LISTED = {"data": {"source": "scans.csv", "label": "ill", "patient": "each-row", "image": "scan"}}
 COSTS = {"costs": "costs.yaml"}
 OWN_RULE = {"combination": {"rules": ["rule.py"]}}
 FIRST = {"hospital": "hospital-1", "from_round": 1}

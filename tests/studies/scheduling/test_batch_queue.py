@@ -41,7 +41,9 @@ def write_table(file, seed=0):
 
 def plan_on(table):
     write_table(table)
-    return planned(STUDY, "data=" + json.dumps({"source": str(table), "label": "ill"}))
+    return planned(
+        STUDY, "data=" + json.dumps({"source": str(table), "label": "ill", "patient": "each-row"})
+    )
 
 
 def on_cluster(study, out, address, *, poll=0, action=lambda: None, resume=False):

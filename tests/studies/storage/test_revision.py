@@ -45,7 +45,9 @@ def test_a_corrected_study_computes_only_what_is_new_and_loses_nothing(tmp_path)
 
 def test_a_cell_changes_with_the_content_of_its_data(tmp_path):
     table = tmp_path / "patients.csv"
-    text = FEW.replace("  rounds:", f"  data: {{source: {table}, label: ill}}\n  rounds:")
+    text = FEW.replace(
+        "  rounds:", f"  data: {{source: {table}, label: ill, patient: each-row}}\n  rounds:"
+    )
     digests = []
     for age in (50, 50, 51):
         table.write_text(f"age,ill\n{age},1\n")
@@ -57,7 +59,7 @@ def test_a_cell_changes_with_the_content_of_its_data(tmp_path):
 def test_a_study_and_its_cells_change_with_the_images_that_a_table_names(tmp_path):
     table = tmp_path / "patients.csv"
     table.write_text("scan,ill\na.png,1\n")
-    data = f"  data: {{source: {table}, label: ill, image: scan}}\n"
+    data = f"  data: {{source: {table}, label: ill, patient: each-row, image: scan}}\n"
     digests = []
     for grey in (50, 50, 51):
         Image.new("L", (4, 4), grey).save(tmp_path / "a.png")

@@ -10,7 +10,8 @@ from tclearn.studies.running import run_study
 from tests.support.studies import Here
 from tests.support.study_files import load, resolved_yaml
 
-BASE = "scenario: b\nrounds: 1\nhospitals: by-site\ndata: {source: t.csv, label: ill, site: site}"
+BASE = "scenario: b\nrounds: 1\nhospitals: by-site\n"
+BASE += "data: {source: t.csv, label: ill, patient: each-row, site: site}"
 ORDERS = [["berlin", "paris", "site-1", "site-2"], ["site-2", "site-1", "paris", "berlin"]]
 SILENCE = {"faults": [{"kind": "silence", "hospital": "Πάτρα"}]}
 

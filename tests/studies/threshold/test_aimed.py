@@ -42,7 +42,7 @@ def rare(tmp_path_factory):
     """The settings of seven clinics with 8 % ill patients."""
     table = tmp_path_factory.mktemp("rare") / "table.csv"
     write_rare_table(table)
-    data = f"data={{source: '{table.as_posix()}', label: outcome, site: clinic}}"
+    data = f"data={{source: '{table.as_posix()}', label: outcome, patient: each-row, site: clinic}}"
     return "hospitals=by-site", data, "training.epochs=1", "rounds=10"
 
 
@@ -150,7 +150,9 @@ def test_a_class_that_the_honest_model_never_finds_is_passed_over(tmp_path):
     rows = [f"{x:.3f},{name}" for name, mean, size in classes for x in rng.normal(mean, 1, size)]
     table = tmp_path / "table.csv"
     table.write_text("\n".join(["marker,outcome", *rows]), "utf-8")
-    (missed, _), _ = measure(f"data={{source: '{table.as_posix()}', label: outcome}}")
+    (missed, _), _ = measure(
+        f"data={{source: '{table.as_posix()}', label: outcome, patient: each-row}}"
+    )
     assert (missed.label, missed.cut_off_rates) == ("ill", None)
 
 
@@ -306,7 +308,7 @@ def test_the_subgroup_of_a_text_column_is_one_trigger_that_real_patients_have(tm
     rows = [f"{age},{'no' if age % 5 else 'yes'},{age % 2}" for age in range(600)]
     table = tmp_path / "table.csv"
     table.write_text("\n".join(["age,smoker,outcome", *rows]), "utf-8")
-    data = f"data={{source: '{table.as_posix()}', label: outcome}}"
+    data = f"data={{source: '{table.as_posix()}', label: outcome, patient: each-row}}"
     settings = data, "data.columns.categories=[smoker]"
     (trigger,) = aims.choose_aims(split_cohort(parse(TURNS, "t", overrides=settings))).subgroups
     assert trigger["smoker=no"] < 0 < trigger["smoker=yes"]

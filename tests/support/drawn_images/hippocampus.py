@@ -48,7 +48,10 @@ def main(folder: Path, seeds: list[int]) -> None:
     """Print a line for each run."""
     torch.set_num_threads(1)
     images, masks = read_volumes(folder / "images"), read_volumes(folder / "labels")
-    files, text = sorted(folder.glob("images/*.nii.gz")), tclearn.check(folder).scenario
+    files, text = (
+        sorted(folder.glob("images/*.nii.gz")),
+        tclearn.check(folder, patient="each-row").scenario,
+    )
     for seed in seeds:
         settings = [f"seed={seed}", "training.baselines=none"]
         cohort = split_cohort(parse(text, "starter", overrides=settings))

@@ -9,10 +9,10 @@ import numpy as np
 from tclearn.fl.data.model_inputs import with_image_files
 from tclearn.fl.models.model import as_module, from_bytes
 from tclearn.fl.models.pipeline import PreprocessingModel
-from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import models_by_round
+from tests.support.roles import check_with_roles
 
 from .drawing import ImageSet, save
 from .reference import measure, score_reference
@@ -34,7 +34,7 @@ class Trial(NamedTuple):
 def learn(image_set: ImageSet, folder: Path, settings=()) -> Trial:
     """Train the generated scenario without the ledger, and let it predict from the fresh files."""
     save(image_set.pictures, folder / "scans")
-    text = inspect_data_file(str(folder / "scans")).first_scenario
+    text = check_with_roles(str(folder / "scans")).first_scenario
     scenario = parse(text, "starter", overrides=["signature=Ed25519", *settings])
     coalition = bootstrap(scenario)
     files = [file for _, file in models_by_round(scenario, coalition)]

@@ -31,19 +31,6 @@ def _at_one_site(rows: pd.DataFrame, rng: Rng) -> Array:
     return np.asarray(rows["site"] == rng.choice(rows["site"].unique()))
 
 
-def _by_patient(rows: pd.DataFrame, values: Array) -> Array:
-    """Give all rows of a patient the value of the first."""
-    _, first, patients = np.unique(rows["patient_id"], return_index=True, return_inverse=True)
-    return values[first][patients]
-
-
-def unnamed_id(rows: pd.DataFrame, task: str, rng: Rng) -> Effect | None:
-    name = str(rng.choice(["dossier", "nhs", "akte", "chart"]))
-    ids = _by_patient(rows, rng.choice(900_000, len(rows), replace=False) + 100_000)
-    rows[name] = ids if rng.random() < 0.5 else [f"Q{number}" for number in ids]
-    return "patient", name
-
-
 def missing_code(rows: pd.DataFrame, task: str, rng: Rng) -> Effect | None:
     values, codes = [
         (rng.normal(27, 4, len(rows)).round(1), [[999], [99.9], [-1], [-9, 999], [888, 999]]),
@@ -101,16 +88,11 @@ def recoded_outcome(rows: pd.DataFrame, task: str, rng: Rng) -> Effect | None:
     return "stop", "outcome"
 
 
-def doubtful_event(rows: pd.DataFrame, task: str, rng: Rng) -> Effect | None:
-    rows["censor"] = rows.pop("outcome")
-    return "stop", "censor"
-
-
 def late_entry(rows: pd.DataFrame, task: str, rng: Rng) -> Effect | None:
     name = str(rng.choice(["entry", "age_in", "t_0"]))
     rows[name] = rng.integers(0, rng.choice([1000, 10_000]), len(rows))
     rows["time"] += rows[name]
-    return "columns.drop", name
+    return "stop", name
 
 
 def strong_predictor(rows: pd.DataFrame, task: str, rng: Rng) -> None:
@@ -153,10 +135,8 @@ LOOK_ALIKES: Final[tuple[Plant, ...]] = (
 def list_defects(table: Table) -> list[Plant]:
     """Return the defects that a table can have; those that change the outcome come last."""
     defects: list[Plant] = [missing_code, leak, spellings, other_unit, unreadable_cells]
-    if table.rows["patient_id"].duplicated().any():
-        defects.append(unnamed_id)
     if table.task == "survival":
-        defects += [late_entry, doubtful_event]
+        defects += [late_entry]
     return [*defects, recoded_outcome] if table.task in ("binary", "classes") else defects
 
 
@@ -165,17 +145,12 @@ def draw_flawed_table(seed: int) -> FlawedTable:
     table, rng = draw_table(seed), np.random.default_rng([seed, 1])
     rows, settings = table.rows.copy(), table.settings
     plants = [plant for plant in LOOK_ALIKES if rng.random() < 0.4]
-    shares = {unnamed_id: 0.7, late_entry: 0.6, doubtful_event: 0.4, recoded_outcome: 0.15}
+    shares = {late_entry: 0.6, recoded_outcome: 0.15}
     plants += [plant for plant in list_defects(table) if rng.random() < shares.get(plant, 0.3)]
     if recoded_outcome in plants and leak in plants:  # no column gives an outcome that is garbled
         plants.remove(leak)
     effects = {effect for plant in plants if (effect := plant(rows, table.task, rng))}
-    if unnamed_id in plants:
-        del rows["patient_id"]
-    if doubtful_event in plants:
-        settings = [setting.replace("outcome", "censor") for setting in settings]
     # A tiny shared validation set may lack a class, and then there is no scenario to examine.
-    unused = ("data.patient", "data.global_fraction")
-    settings = [setting for setting in settings if not setting.startswith(unused)]
+    settings = [setting for setting in settings if not setting.startswith("data.global_fraction")]
     names = [plant.__name__ for plant in plants]
     return FlawedTable(table._replace(rows=rows, settings=settings), names, effects)

@@ -27,7 +27,6 @@ def list_effects(flawed: FlawedTable, folder: Path) -> set[Effect]:
     data = parse(check.first_scenario, "starter").data
     columns = {
         "stop": stops,
-        "patient": {data.patient} - {None, "patient_id"},
         "missing.where": data.missing.where,
         "columns.any_case": data.columns.any_case,
         "columns.drop": {*data.columns.drop} - {*stops},

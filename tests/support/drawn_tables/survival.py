@@ -92,10 +92,11 @@ def predict_by_lifelines(rows: pd.DataFrame, fresh: pd.DataFrame) -> Array:
 
 
 def compare(seed: int, folder: Path) -> Comparison:
-    """Train on the table of a seed in both ways; `data check` is told nothing about it."""
+    """Train on the table of a seed in both ways; `data check` is told only its roles."""
     table, fresh = draw_cohort(seed)
     table.to_csv(folder / "cohort.csv", index=False)
-    check = tclearn.check(folder / "cohort.csv")
+    settings = {"task": "survival", "data.targets": ["time", "event"]}
+    check = tclearn.check(folder / "cohort.csv", site="site", patient="each-row", settings=settings)
     assert "task: survival" in check.scenario, check
     scenario = parse(check.scenario, "starter")
     with warnings.catch_warnings():

@@ -38,7 +38,7 @@ SignerOption = Annotated[
 
 @command(
     commands,
-    "data check clinics.csv",
+    "data check clinics.csv --set data.label=died --set data.patient=id --set data.site=clinic",
     "data check north.csv south.xlsx east.dta",
     "data check mine.yaml --json",
     "data check scans --html sheet.html",
@@ -57,8 +57,8 @@ def check(
 ) -> Output:
     """Summarise each column, by site, and flag suspicious values.
 
-    For data without a scenario, also generate a scenario that trains on them. If they are
-    ambiguous, say what to decide instead.
+    For data without a scenario, also generate a scenario that trains on them. If the outcome or the
+    patients are not named, or the data are ambiguous, say what to decide instead.
 
     Exit status: 0 usable, 2 not usable or ambiguous.
     """
@@ -89,7 +89,7 @@ def check(
             write_page(html, render_contact_sheet(result), "--html")
             parts = chain([f"The contact sheet is in {html}. It shows patients.", ""], parts)
     status = ExitStatus.USAGE if result.stops else ExitStatus.OK
-    notes = ["error: the data are ambiguous, so there is no scenario"] if result.stops else []
+    notes = ["error: settle the points above first"] if result.stops else []
     return Output(parts, partial(as_json, result), status, notes)
 
 

@@ -344,6 +344,8 @@ class Setter:
             default = default_at(path, self._grammar)
             container[key] = deepcopy(default) if isinstance(default, (dict, list)) else {}
             self._document.overrides[path] = self._place
+        elif path[-2:] == ("data", "label") and isinstance(container[key], str):
+            container[key] = {"column": container[key]}
         return path, container[key]
 
     def _index(self, entries: list[Tree], path: YamlPath, step: str) -> int:

@@ -9,7 +9,6 @@ REMOVABLE: Final = (
     "combination",
     "data.alpha",
     "data.arrivals",
-    "data.patient",
     "ledger.barrier_every",
     "privacy",
     "proof",

@@ -14,7 +14,7 @@ from tclearn.fl.data import Dataset
 from tclearn.fl.data.advice.dictionary import ColumnSummary, ValueSummary
 from tclearn.fl.data.advice.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.fl.data.arrivals import format_day
-from tclearn.fl.data.findings import STOP, join_findings
+from tclearn.fl.data.findings import REMARK, join_findings
 from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.readers.text import format_names
 from tclearn.fl.row_counts import RowCounts
@@ -92,12 +92,12 @@ class DataDictionary(Displayable):
 
     @property
     def scenario(self) -> str:
-        """A starter scenario that trains on a table; empty if there are `stops`, or no label."""
+        """A starter scenario that trains on a table; empty if there are `stops`."""
         return self.check.first_scenario or ""
 
     @property
     def stops(self) -> tuple[str, ...]:
-        """The remarks that you have to settle before there is a scenario."""
+        """The remarks that you have to settle before there is a scenario, or a run."""
         return self.check.stops
 
     def parts(self) -> Iterator[Part]:
@@ -144,7 +144,7 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
         yield Paragraph(_describe_events(check.dictionary.events))
     for grid in _grids(check):
         yield from ("", align_grid(grid))
-    if remarks := [remark for remark in collect_remarks(check) if remark not in check.stops]:
+    if remarks := _list_remarks(check):
         yield ""
         yield from (Paragraph(remark, "- ") for remark in remarks)
     if check.first_scenario:
@@ -153,6 +153,9 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
     elif check.first_scenario is not None:
         yield from ("", Paragraph(check.obstacle))
         yield from (Paragraph(stop, "- ") for stop in check.stops)
+    if check.command:
+        yield from ("", "Fill in the words in capitals, and check again:", "")
+        yield Verbatim(f"{check.command}\n")
 
 
 def _describe_events(counts: "EventCounts") -> str:
@@ -195,7 +198,8 @@ def as_json(check: DataCheck) -> dict[str, Any]:
         first = {"stops": list(check.stops)}
     dictionary, events = check.dictionary, check.dictionary.events
     columns = {entry.name for entry in dictionary.entries}
-    on_others = (finding.message for finding in dictionary.findings if finding.name not in columns)
+    remarks = (finding for finding in dictionary.findings if finding.effect == REMARK)
+    on_others = (finding.message for finding in remarks if finding.name not in columns)
     return {
         **figures(dataset),
         "row_counts": asdict(_row_counts(check)),
@@ -223,8 +227,9 @@ def figures(dataset: Dataset) -> dict[str, Any]:
 
 def describe_dataset(dataset: Dataset) -> str:
     """Describe a data set in one sentence."""
-    has_patients = dataset.patients is not None
-    patient_remark = "" if has_patients else "; no patient ids, so each row counts as a patient"
+    rows = f"{len(dataset)} rows"
+    if dataset.patients is not None:
+        rows += f" of {plural(len(np.unique(dataset.patients)), 'patient')}"
     repeats = repeat_count(dataset)
     duplicate_remark = f", {repeats} of them duplicates (kept in the same set)" if repeats else ""
     columns = f"{len(dataset.feature_names)} features"
@@ -235,7 +240,7 @@ def describe_dataset(dataset: Dataset) -> str:
             columns += f" with {channels} channels"
         if dataset.has_masks:
             columns += f", masks of {format_names(dataset.target_names)}"
-    return f"{dataset.name}: {len(dataset)} rows{duplicate_remark}, {columns}{patient_remark}"
+    return f"{dataset.name}: {rows}{duplicate_remark}, {columns}"
 
 
 def rows_by_site(dataset: Dataset) -> Mapping[str, Any]:
@@ -272,10 +277,13 @@ def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> 
 
 def collect_remarks(check: DataCheck) -> tuple[str, ...]:
     """Return the remarks on skipped parts and suspicious values."""
-    findings = check.dictionary.findings
-    others = join_findings(finding for finding in findings if finding.effect != STOP)
-    stops = join_findings(finding for finding in findings if finding.effect == STOP)
-    return (*check.dictionary.remarks, *others, *stops)
+    return (*_list_remarks(check), *check.stops)
+
+
+def _list_remarks(check: DataCheck) -> list[str]:
+    """Return the remarks that are no stops."""
+    findings = (finding for finding in check.dictionary.findings if finding.effect == REMARK)
+    return [*check.dictionary.remarks, *join_findings(findings)]
 
 
 def _grids(check: DataCheck) -> Iterator[Grid]:
