@@ -7,16 +7,14 @@ studies and audits, nothing is kept and everything is computed. Results are plai
 pickles, because reading a run must not execute code.
 """
 
-import hashlib
 import json
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any, Final, Protocol, TypeAlias
 from weakref import WeakKeyDictionary
 
-import torch
 from safetensors.torch import load
 
 from tclearn.crypto.digest import Digest, digest, sha256
@@ -127,11 +125,3 @@ def name_samples(samples: Samples) -> Digest:
         patients = b"" if samples.patients is None else samples.patients.tobytes()
         _SAMPLE_NAMES[samples] = sha256(samples_digest(samples) + patients)
     return _SAMPLE_NAMES[samples]
-
-
-def name_weights(tensors: Mapping[str, torch.Tensor]) -> Digest:
-    """The digest of the values of some tensors."""
-    state = hashlib.sha256()
-    for name in sorted(tensors):
-        state.update(tensors[name].detach().cpu().reshape(-1).view(torch.uint8).numpy().data)
-    return Digest(state.digest())
