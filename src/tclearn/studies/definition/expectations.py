@@ -157,11 +157,8 @@ def _make_check(
     quantity = reading.quantity if reference is None else reading.quantity.difference
     is_share = measured.shown_unit in ("%", "points")
     has_other_unit = number != 0 and unit not in ("", "%" if is_share else measured.shown_unit)
-    is_outside = is_share and abs(bound) > max(quantity.most, -quantity.least)
-    # An R² has no lower bound, so a difference of two has none at all.
-    may_be_r2 = unit == "%" and measured.stored_unit == "ppm" and (bound < 0 or quantity.least < 0)
     mistake = ""
-    if has_other_unit or (is_outside and not may_be_r2):
+    if has_other_unit or (is_share and abs(bound) > max(quantity.most, -quantity.least)):
         wanted = _UNITS.get("%" if is_share else measured.shown_unit, "a plain number")
         mistake = f"{reading.of} needs {wanted}, found {format_bound(written)}"
     elif reference is not None and reference.quantity.stored_unit != measured.stored_unit:
