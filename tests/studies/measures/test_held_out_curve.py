@@ -3,10 +3,11 @@
 import pytest
 
 from tclearn.loading.scenario import parse
+from tclearn.studies.execution import watching
 from tclearn.studies.execution.cell import build_scenario
 from tclearn.studies.execution.replication import run_replication
 from tclearn.studies.execution.task import replication_seed
-from tclearn.studies.measures import CURVE, TEST_CURVE, held_out_curve
+from tclearn.studies.measures import CURVE, TEST_CURVE
 from tests.support.studies import Here, learning_row, planned, run
 
 pytestmark = pytest.mark.slow
@@ -50,9 +51,9 @@ def test_the_scores_on_g_follow_the_model_in_force():
 
 def test_every_round_is_scored_and_no_model_twice(monkeypatch):
     scored = []
-    evaluate = held_out_curve.evaluate
+    evaluate = watching.evaluate
     monkeypatch.setattr(
-        held_out_curve, "evaluate", lambda *given: scored.append(1) or evaluate(*given)
+        watching, "evaluate", lambda *given: scored.append(1) or evaluate(*given)
     )
     scenario = planned(STUDY, "rounds=25", "validation.checks=[global]").families[0].task.scenario
     row = run_replication(scenario, "learning", scores_test_set=True).row

@@ -1,46 +1,52 @@
 """Watches the rounds of one replication from outside the protocol, for its curves."""
 
+from dataclasses import dataclass, field
+
 from tclearn.config.scenario import Scenario
+from tclearn.fl.evaluation.scoring import evaluate
+from tclearn.fl.models.model import from_bytes
 from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.outcome import BlockView, OnBlock
 
-from ..measures.held_out_curve import HeldOutCurve
 from .custom_measure import CustomMeasure
 
 
 class FirstRoundMeasured(Exception):  # noqa: N818 (it is no error)
-    """Ends a run that only tries a study's `measure` function."""
+    """Ends a trial of a study's `measure` function."""
 
 
+@dataclass(slots=True)
 class Watcher:
     """The test curve and the custom metrics of a replication, as far as its study asks for them."""
 
-    def __init__(
-        self,
-        scenario: Scenario,
-        coalition: Coalition,
-        measure: str | None,
-        *,
-        scores_test_set: bool = False,
-        is_trial: bool = False,
-    ) -> None:
-        self._scenario, self._coalition, self._measure = scenario, coalition, measure
-        self._scores_test_set = scores_test_set
-        self.is_trial = is_trial
-        """Whether to raise `FirstRoundMeasured` after the first round."""
-        self.curve: HeldOutCurve | None = None
-        self.custom: CustomMeasure | None = None
+    scenario: Scenario
+    coalition: Coalition
+    measure: str | None
+    scores_test_set: bool = False
+    is_trial: bool = False
+    """Whether to raise `FirstRoundMeasured` after the first round."""
+    test_scores: dict[int, int] = field(default_factory=dict)
+    """The score of each model on the test set in millionths, by the height of its block."""
+    custom: CustomMeasure | None = None
 
     def begin(self) -> OnBlock | None:
         """Forget any discarded attempt, and return the callback of a run; None if it needs none."""
-        if self._scores_test_set:
-            self.curve = HeldOutCurve(self._coalition)
-        if self._measure is not None:
-            self.custom = CustomMeasure(self._measure, self._scenario, self._coalition)
-        return self._observe if self.curve or self.custom else None
+        self.test_scores = {}
+        self._score(0, self.coalition.first_model.file)
+        if self.measure is not None:
+            self.custom = CustomMeasure(self.measure, self.scenario, self.coalition)
+        return self._observe if self.scores_test_set or self.custom else None
 
     def _observe(self, block: BlockView) -> None:
-        for observer in filter(None, (self.curve, self.custom)):
-            observer.observe(block)
-        if self.is_trial and block.row.ends_round:
-            raise FirstRoundMeasured
+        if self.custom is not None:
+            self.custom.observe(block)
+        if block.row.ends_round:
+            self._score(block.row.model_height, block.model)
+            if self.is_trial:
+                raise FirstRoundMeasured
+
+    def _score(self, height: int, file: bytes) -> None:
+        plan, test_set = self.coalition.plan, self.coalition.cohort.test_set
+        if self.scores_test_set and len(test_set) and height not in self.test_scores:
+            weights = from_bytes(plan.model, file)
+            self.test_scores[height] = evaluate(plan.model, weights, test_set, plan.reported_score)
