@@ -55,12 +55,6 @@ def share_error(ranking: Ranking, ranking_count: int) -> float:
     return (1 - (ranking.results.question.confidence or 0)) / ranking_count
 
 
-def has_lead(compared: Comparisons, method: Method, other: Method, error: float) -> bool:
-    """Whether a method beats another on the measured patients, at this error probability."""
-    contest = _Contest(compared, method.worst.estimate.of, on_measured_patients=True)
-    return contest.beats(method, other, error)
-
-
 @dataclass(frozen=True, slots=True)
 class _Contest:
     """Compares methods by paired seeds; each method goes by the id of its worst cell."""

@@ -129,7 +129,7 @@ def count_successes(rows: Sequence[Mapping[str, Any]], question: Question) -> in
     of = question.of
     if question.kind == "threshold":
         return sum(not is_failure(of, row[of]) for row in rows)
-    return sum(counts_as(of, row.get(of), question.status) for row in rows)
+    return sum(counts_as(of, row.get(of, ""), question.status) for row in rows)
 
 
 def limit_rule(rule: Rule, runs_max: int) -> Rule:

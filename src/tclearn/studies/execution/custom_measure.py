@@ -9,7 +9,6 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from math import inf, isfinite
-from numbers import Real
 from typing import Any, Final
 
 import numpy as np
@@ -166,7 +165,7 @@ class CustomMeasure:
             value = value.item()
         if value is None or (isinstance(value, float) and not isfinite(value)):
             return None
-        if not isinstance(value, Real) or abs(value) > VALUE_MAX:
+        if not (isinstance(value, int | float) and abs(value) <= VALUE_MAX):
             found = " ".join(f"{value!r:.60}".split())
             function.refuse(f"None or one number up to {VALUE_MAX:g} for {name!r}", found)
         if find_measure(name).quantity.is_rate and not 0 <= float(value) <= 1:
