@@ -310,9 +310,9 @@ def audit(
         replicas: Replicas that were kept elsewhere, to compare with.
         policy: A witness policy to satisfy.
         data: The data of the run, if they have moved.
-        tolerance: At ``L5``, accept models this close to the retrained ones, as a share of the
+        tolerance: From ``L4``, accept models this close to the recomputed ones, as a share of the
             round's step: ``"0.1%"`` or ``0.001``.
-        workers: At ``L5``, see `run`.
+        workers: From ``L4``, see `run`.
         allow_code: Whether the Python files of the run may run.
 
     Raises:
