@@ -39,13 +39,14 @@ def fedavg(updates: Iterable[Update]) -> torch.Tensor:
 
     sample_count = sum(update.sample_count for update in ordered)
     mean = torch.empty(length, dtype=torch.float32)
-    with np.errstate(all="ignore"):  # updates may be non-finite
-        for start in range(0, length, BLOCK_SIZE):
-            block = slice(start, start + BLOCK_SIZE)
-            total = np.zeros(min(BLOCK_SIZE, length - start))
-            for update in ordered:
+    for start in range(0, length, BLOCK_SIZE):
+        block = slice(start, start + BLOCK_SIZE)
+        # NumPy's sum would keep another one of two NaNs, and so change a diverged model's digest.
+        total = torch.zeros(min(BLOCK_SIZE, length - start), dtype=torch.float64)
+        for update in ordered:
+            with np.errstate(invalid="ignore"):  # an update may hold a signalling NaN
                 weighted = update.delta.values[block].astype(np.float64)
-                weighted *= update.sample_count
-                total += weighted
-            mean.numpy()[block] = total / sample_count
+            weighted *= update.sample_count
+            total += torch.from_numpy(weighted)
+        mean[block] = total / sample_count
     return mean

@@ -198,3 +198,16 @@ def test_a_norm_and_a_mean_in_blocks_have_the_bits_of_whole_vectors(length: int)
     total = sum(row.double() * count for row, count in zip(rows, counts, strict=True))
     updates = [update_of(*fields) for fields in zip("abc", rows, counts, strict=True)]
     assert fedavg(updates).equal((total / sum(counts)).float())
+
+
+@pytest.mark.parametrize("length", [5, BLOCK_SIZE + 37])
+def test_the_mean_of_diverged_updates_has_the_bits_of_a_sum_in_torch(length: int) -> None:
+    """A rejected model is recorded too, so the sign of its NaNs reaches the chain."""
+    specials = torch.tensor([torch.nan, -torch.nan, torch.inf, -torch.inf, 1.0])
+    rng = torch.Generator().manual_seed(1)
+    rows = specials[torch.randint(len(specials), (4, length), generator=rng)]
+    total = torch.zeros(length, dtype=torch.float64)
+    for row in rows:
+        total += row.double() * 3
+    updates = [update_of(author, row, 3) for author, row in zip("abcd", rows, strict=True)]
+    assert delta_to_bytes(fedavg(updates)) == delta_to_bytes((total / 12).float())
