@@ -135,9 +135,9 @@ def _ignoring_overdue_requests(hospitals):
     """Makes these hospitals ignore requests about overdue slots, as attackers do."""
     serve = Synchroniser.serve
 
-    def serve_unless_overdue(self, asker, request, own_slot):
+    def serve_unless_overdue(self, asker, request, own_slot, **options):
         if not (request.is_overdue and hospital_of(self._instance) in hospitals):
-            serve(self, asker, request, own_slot)
+            serve(self, asker, request, own_slot, **options)
 
     return patch.object(Synchroniser, "serve", serve_unless_overdue)
 

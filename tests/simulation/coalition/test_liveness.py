@@ -63,7 +63,7 @@ def test_a_run_warns_of_honest_hospitals_in_quarantine():
     training = {"epochs": 1, "learning_rate": 10, "baselines": "none"}
     world = found(rounds=8, model="mlp", training=training, validation={"checks": ["global"]})
     outcome = learn(*world)
-    (warning,) = (text for text in list_warnings(*world, outcome) if "quarantine_after" in text)
+    (warning,) = (text for text in list_warnings(*world, outcome) if "quarantined" in text)
     assert outcome.quarantined_honest
     assert all(name in warning for name in outcome.quarantined_honest)
 
