@@ -39,15 +39,15 @@ KNOWN: Final = (
     Role("wrong-preprocessing", settings={"attack": "wrong-preprocessing", "factor": 1000}),
 )
 SCENARIOS: Final = {
-    "sequential network": (1, "data=scanners", "model=mlp", "hospitals=5"),
-    "sequential linear": (2, "data=low-dose", "model=logistic", "hospitals=7"),
-    "median network": (
+    "sequential-network": (1, "data=scanners", "model=mlp", "hospitals=5"),
+    "sequential-linear": (2, "data=low-dose", "model=logistic", "hospitals=7"),
+    "median-network": (
         1,
         *("data=scanners", "model=mlp", "hospitals=4"),
         *("training.scheme=fedavg", "combination.rules=[median]"),
     ),
-    "selection network": (1, "model=mlp", "hospitals=5", "training.scheme=fedavg", "selection={}"),
-    "multi-krum linear": (
+    "selection-network": (1, "model=mlp", "hospitals=5", "training.scheme=fedavg", "selection={}"),
+    "multi-krum-linear": (
         2,
         *("data=low-dose", "model=logistic", "hospitals=8"),
         *("training.scheme=fedavg", "combination.rules=[multi-krum]"),
