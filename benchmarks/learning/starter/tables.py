@@ -63,7 +63,7 @@ REAL_TABLES: Final = {
         ("ID", "Y"),
         (*_SURVIVAL, "data.confirmed=LEN.T"),
     ),
-    "voices": RealTable("tables/pd_speech.csv", ("class",), None),
+    "voices": RealTable("tables/pd_speech.csv", ("class",), None, (), ("data.label.positive=PD",)),
 }
 
 
