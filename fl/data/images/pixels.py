@@ -132,7 +132,11 @@ def _profile_pictures(headers: Sequence[Header], rows: npt.NDArray[Any]) -> Imag
     stored_bits = {header.stored_bits for header in headers}
     used_bits = set(map(count_used_bits, rows)) if rows.dtype == np.uint16 else set()
     used_bits.discard(0)  # a black picture shows no depth
-    return ImageProfile(stored_bits=sorted(stored_bits), used_bits=sorted(used_bits))
+    return ImageProfile(
+        stored_bits=sorted(stored_bits),
+        used_bits=sorted(used_bits),
+        inverts_white_zero=rows.dtype == np.uint16,
+    )
 
 
 def count_used_bits(pixels: npt.NDArray[Any]) -> int:
@@ -140,11 +144,11 @@ def count_used_bits(pixels: npt.NDArray[Any]) -> int:
     return int(pixels.max()).bit_length()
 
 
-def read_pixels(path: Path, wanted: Header) -> npt.NDArray[Any]:
+def read_pixels(path: Path, wanted: Header, *, inverts: bool = True) -> npt.NDArray[Any]:
     """Return a file as a model gets it, in training and in prediction: [channels, *sides]."""
     if is_volume(path):
         return centre(read_volume(path), wanted.size, np.nan)
-    return read_picture(path, wanted)
+    return read_picture(path, wanted, inverts=inverts)
 
 
 def _name_files(paths: Sequence[Path]) -> tuple[str, ...]:

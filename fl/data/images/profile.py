@@ -18,5 +18,8 @@ class ImageProfile:
     """The depths in which the pictures are saved: 8, 16 or both."""
     used_bits: Sequence[int] = ()
     """For 16-bit pictures, the distinct numbers of bits that their brightest pixels need."""
+    inverts_white_zero: bool = False
+    """Whether the run read 16-bit pictures, and inverted those in which white is zero. Up to
+    release 0.15 they were read as negatives, and the models of those runs go on doing so."""
     mask_values: Sequence[Sequence[str]] = ()
     """For each label, the numbers or colours that stand for it in the files of the masks."""

@@ -91,6 +91,9 @@ def _compare_picture(
     if header.stored_bits not in depths:
         text = f"it is saved with {header.stored_bits} bits, and the training pictures with"
         yield "stored bits", f"{text} {depths[0]}; {advice}"
+    elif header.is_white_zero and not profile.inverts_white_zero:
+        text = "white is zero in this file, and the model reads it as a negative, as its run did"
+        yield "polarity", f"{text}; train again unless all training pictures were saved like it"
     elif header.loses_depth and pixel_max > 255:
         yield "colour", "only the upper 8 bits of a colour picture are read; save it in grey"
     elif profile.used_bits:  # files of 16 bits also hold the 10, 12 or 14 bits of a detector

@@ -57,7 +57,9 @@ def write_preprocessing(
         "cut_offs": {sha256(model).hex(): cut_off for model, cut_off in (cut_offs or {}).items()},
     }
     if inputs.image_profile != ImageProfile():
-        content["image_profile"] = asdict(inputs.image_profile)
+        content["image_profile"] = profile = asdict(inputs.image_profile)
+        if not profile["inverts_white_zero"]:
+            del profile["inverts_white_zero"]
     document = {"sha256": _digest(content, genesis), "content": content}
     with directory.writing():
         write_private(directory.path / PREPROCESSING_FILE, json.dumps(document).encode())
