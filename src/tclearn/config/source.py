@@ -10,6 +10,7 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final, Literal, TypeAlias
 
+from tclearn import system
 from tclearn.formatting.shell import command_line
 
 from .errors import ScenarioError, sanitise_input
@@ -92,6 +93,8 @@ def _locate(name: str, kind: Kind) -> tuple[Path, str]:
         return other / f"{name}.yaml", f"{name}.yaml"
     if name and path.exists():
         return path, name
+    if system.is_denied(path):
+        raise ScenarioError(f"{sanitise_input(name)}: no permission to open its folder")
     if files := _similar_files(path):
         raise ScenarioError(
             f"{sanitise_input(name)}: no such file; did you mean {sanitise_input(files[0])}?"

@@ -64,7 +64,7 @@ _REFUSED: Final[Mapping[str, Set[str]]] = {
     },
     "secrets": {"choice", "randbelow", "randbits", "token_bytes", "token_hex", "token_urlsafe"},
     "time": {"time", "time_ns", "monotonic", "monotonic_ns"},
-    "uuid": {"uuid1", "uuid4"},
+    "uuid": {"uuid1", "uuid4", "uuid6", "uuid7", "uuid8"},
 }
 """The nondeterministic functions of each module."""
 
