@@ -99,13 +99,15 @@ def test_the_summary_of_the_tour_has_at_most_ten_lines_with_its_conditions(tmp_p
     assert re.findall(r"Block (\d+) \(round (\d+)\)", page) == [("5", "4")]
 
 
-def test_the_scores_of_the_blocks_stand_under_the_name_of_their_metric():
+def test_the_times_and_scores_of_the_blocks_stand_under_their_headings():
     scenario = load("tour")
     *_, heading = opening_lines(scenario)
     row = RoundRow(1, RecordType.ACCEPTED, "ghent", (), 722_000, None, 7, {}, 7, 0, member_count=7)
-    columns = strip_styles(round_line(row, scenario).lead)
-    assert columns.endswith("72.2 %  ")
-    assert strip_styles(heading.text)[: len(columns)].endswith("likelihood on G  ")
+    columns = strip_styles(round_line(replace(row, decided_us=27_500_000), scenario).lead)
+    assert columns.endswith("27.50 s  72.2 %  ")
+    assert strip_styles(heading.text)[columns.index("27.50") :].startswith(
+        "decided  likelihood on G"
+    )
 
 
 def test_an_audit_names_each_limit_briefly_or_in_full(demo):

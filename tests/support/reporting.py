@@ -2,6 +2,7 @@
 
 import csv
 import json
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -137,6 +138,16 @@ def quantile_results(label: str = "scp") -> dict[str, Any]:
         )
     ]
     return _results("quantile", axes, cells, [])
+
+
+def mean_results(axes: Axes) -> dict[str, Any]:
+    """The results of a study of test scores, with a cell for each combination of the axes."""
+    combinations = product(*(values for _, values in axes))
+    cells = [
+        _cell(dict(zip(dict(axes), values, strict=True)), "test_score", 9e5 - 2e4 * number, number)
+        for number, values in enumerate(combinations)
+    ]
+    return _results("mean", axes, cells, [])
 
 
 def _cell(axes: dict[str, Any], of: str, value: float, number: int) -> dict[str, Any]:

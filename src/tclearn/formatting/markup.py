@@ -11,6 +11,8 @@ from .parts import Facts, Paragraph, Part, Span, Table, Text, Verbatim, spans, s
 _VOID: Final = frozenset({"input", "meta", "br", "hr", "col", "img"})
 
 
+_LABELS_MAX: Final = 24
+"""The characters of a heading, or of a row's labels, that leave room for numbers on a phone."""
 _WORDY_MIN: Final = 48
 """A table with more characters than this in a cell is laid out as cards on a phone."""
 
@@ -103,6 +105,11 @@ def _table(table: Table) -> Markup:
         for index, text in enumerate(table.columns)
     )
     wordy = any(len(strip_styles(cell)) > _WORDY_MIN for row in table.rows for cell in row)
+    if numbers:  # long names would push the numbers out of view
+        labels = (
+            sum(len(strip_styles(cell)) for cell in row[: min(numbers)]) for row in table.rows
+        )
+        wordy |= max(*labels, *map(len, table.columns)) > _LABELS_MAX
     element = tag(
         "table",
         tag("thead", tag("tr", *headings)) if any(table.columns) else None,

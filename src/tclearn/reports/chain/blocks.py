@@ -35,6 +35,7 @@ class BlockLook:
 
 
 POISONED: Final = BlockLook("☠\N{VARIATION SELECTOR-15}", "accepted poison", "undecided")
+DOUBTFUL: Final = BlockLook("?", "not verified", "undecided")
 _LOOKS: Final[dict[str, BlockLook]] = {
     EMPTY: BlockLook("○", EMPTY, "undecided"),
     POSTPONED: BlockLook("…", "postponed end", "neutral"),

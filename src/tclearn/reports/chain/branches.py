@@ -10,6 +10,7 @@ from itertools import chain, islice
 from pathlib import Path
 
 from tclearn.analysis.ending.tables import PoisonedBlocks, list_poisoners
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
@@ -24,6 +25,7 @@ from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.storage.folder_names import owner_of
 
 from .blocks import (
+    DOUBTFUL,
     POISONED,
     BlockLook,
     ReplicaBlocks,
@@ -62,6 +64,8 @@ class ChainTree:
     faults: tuple[ProvenFault, ...]
     forked: bool
     """Whether the audit proves a fork. Branches alone do not: a replica may be forged."""
+    doubtful: frozenset[Digest] = frozenset()
+    """The core hashes of the blocks that lie at or after damage, or name an altered model."""
     drawn_slots: frozenset[int] | None = None
     """The slots that have a sequence diagram in the page; None if there is no trace."""
     poisoned: PoisonedBlocks = field(default_factory=dict)
@@ -99,7 +103,9 @@ class ChainTree:
         return find_contradiction(verdict, core) if verdict.node in self.false_voters else None
 
     def look_of(self, stored: StoredBlock) -> BlockLook:
-        """The look of a block, which marks accepted poison."""
+        """The look of a block, which marks damage and accepted poison."""
+        if stored.core_hash in self.doubtful:
+            return DOUBTFUL
         return POISONED if list_poisoners(stored.block.core, self.poisoned) else block_look(stored)
 
     def iter_distinct_blocks(
@@ -129,6 +135,18 @@ class ChainTree:
             (*(count * step // free_count for step in range(free_count)), *range(count))
         )
         return sorted(islice(heights, most))
+
+
+def _find_doubtful(branches: Sequence[Branch], audit: AuditReport) -> frozenset[Digest]:
+    damaged_at = {damage.replica: damage.height for damage in audit.damaged}
+    altered = {change.height for change in audit.changed_models}
+    return frozenset(
+        stored.core_hash
+        for branch in branches
+        for height, stored in enumerate(branch.blocks)
+        if height in altered
+        or ((start := damaged_at.get(branch.replica)) is not None and height >= start)
+    )
 
 
 def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) -> ChainTree:
@@ -168,7 +186,7 @@ def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) ->
         for finding in audit.findings
     )
     faults = list_proven_faults(audit.findings, audit.recorded)
-    return ChainTree(tuple(branches), tuple(faults), forked)
+    return ChainTree(tuple(branches), tuple(faults), forked, _find_doubtful(branches, audit))
 
 
 def find_branch_sources(run: Path, audit: AuditReport) -> dict[str, Path]:

@@ -16,7 +16,7 @@ from tclearn.formatting.markup import Markup
 
 from ..charts.chart import QuorumChart
 
-_ID: Final = r"(?<![\w/=-])(?:{})(?![\w-]|/(?!twin)|\.\w)"
+_ID: Final = r"(?<![\w/=-])(?:{})(?![\w-]|/(?!twin)|\.(?!twin\b)\w)"
 """One of some ids, unless it is part of a longer name, a path or a setting."""
 _MARKUP: Final = re.compile(
     r"(?P<kept><(?P<name>code|pre|text|h1|blockquote)\b.*?</(?P=name)>)"
@@ -25,8 +25,8 @@ _MARKUP: Final = re.compile(
 )
 """A piece of markup: an element to keep, a tag with or without a tooltip, or text. The text of
 drawings is kept, because it is laid out already."""
-_KEPT_FIELDS: Final = frozenset({"key", "command", "label", "detail"})
-"""The fields of figures that keep ids: anchors, commands, and the small boxes of a diagram."""
+_KEPT_FIELDS: Final = frozenset({"key", "command", "label", "role", "look"})
+"""The fields of figures that keep ids: anchors, commands, styles, and the titles of boxes."""
 _WORD_LENGTH_MAX: Final = 3
 """The longest id of a name with accents that is taken for a word, such as `are` for Åre."""
 _WITHOUT_MARKS: Final = re.compile(r"[^\u200c-\u200f]+")
@@ -37,14 +37,21 @@ class SiteLabels:
     """The labels of the hospitals whose ids do not show their sites' names."""
 
     def __init__(self, sites: Mapping[str, str]) -> None:
-        self._labels = {
+        self._names = {
             hospital: _clean(site if hospital_name(site) == hospital else f"{site} ({hospital})")
             for hospital, site in sites.items()
-            if _needs_label(hospital, site)
+            if hospital not in (site, f"site-{site.lower()}")
         }
+        """The label of each id that stands alone, as in a cell or on an axis."""
+        if any(site in self._names for site in sites.values()):
+            self._names = {}  # a site is called like a hospital, so a name could mean either
+        self._labels = {
+            hospital: label
+            for hospital, label in self._names.items()
+            if _is_distinct(hospital, sites[hospital])
+        }
+        """The label of each id that is also replaced inside a sentence."""
         ids = re.compile(_ID.format("|".join(map(re.escape, self._labels))))
-        if any(site in self._labels for site in sites.values()):
-            self._labels = {}  # a site is called like a hospital, so a name could mean either
         # Labels and the names of sites match too, so that an id inside them is left alone.
         names = (*self._labels.values(), *filter(ids.search, sites.values()))
         kept = map(re.escape, sorted(names, key=len, reverse=True))
@@ -52,11 +59,13 @@ class SiteLabels:
 
     def label_text(self, text: str) -> str:
         """Label the hospitals in a plain text."""
+        if text in self._names or not self._labels:
+            return self._names.get(text, text)
         return self._pattern.sub(lambda found: self._labels.get(found[0], found[0]), text)
 
     def label_markup(self, markup: Markup) -> Markup:
         """Label the hospitals in the text and the tooltips of markup that `tag` has made."""
-        return Markup(_MARKUP.sub(self._label_piece, markup)) if self._labels else markup
+        return Markup(_MARKUP.sub(self._label_piece, markup)) if self._names else markup
 
     def _label_piece(self, piece: re.Match[str]) -> str:
         if text := piece["text"] or piece["hint"]:
@@ -66,7 +75,7 @@ class SiteLabels:
 
     def label_figure(self, value: Any) -> Any:
         """Copy a chart or a diagram, or any value in it, with its hospitals labelled."""
-        if not self._labels:
+        if not self._names:
             return value
         if type(value) is str:
             return self.label_text(value)
@@ -88,7 +97,7 @@ def _clean(label: str) -> str:
     return _WITHOUT_MARKS.sub(lambda found: printable(found[0]), " ".join(label.split()))
 
 
-def _needs_label(hospital: str, site: str) -> bool:
+def _is_distinct(hospital: str, site: str) -> bool:
     """Whether an id hides its site's name, and cannot be mistaken for a word of the page."""
     if hospital in (site.lower(), f"site-{site.lower()}"):
         return False

@@ -1,4 +1,4 @@
-"""Shows the names of the sites in the report of a run or an audit."""
+"""Shows the names of the sites in the report of a run, an audit or a threshold."""
 
 from collections.abc import Container, Mapping
 from dataclasses import replace
@@ -13,7 +13,7 @@ from .parts import Absent, Page, PageSection, Part
 from .site_labels import SiteLabels
 
 _ORIGIN: Final = Answer(
-    "sites", ["their names are from run.json; the ledger has only ids"], is_stated=True
+    "sites", ["their names are from the data; the ledger has only ids"], is_stated=True
 )
 
 

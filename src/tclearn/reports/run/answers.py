@@ -135,8 +135,20 @@ def _describe_model(facts: Summary, ending: RunEnding) -> Iterator[str]:
         if key in scores and (text := _format_test_score(scores[key], metric))
     ]
     yield "; ".join((score, *baselines))
+    yield from _describe_labels(facts)
     if ending.ledger is LedgerStatus.FORKED:
         yield "these scores are those of only one branch"
+
+
+def _describe_labels(facts: Summary) -> Iterator[str]:
+    """Give a segmentation's score for each label, because their mean can hide a poor one."""
+    scores = [
+        f"{score.metric.removeprefix('dice ')} {percent(score.score)}"
+        for score in (facts.performance.scores if facts.performance else ())
+        if score.site is None and score.metric.startswith("dice ") and score.score is not None
+    ]
+    if scores:
+        yield f"Dice, the overlap of predicted and true masks, by label: {', '.join(scores)}"
 
 
 def _name_test_score(facts: Summary) -> tuple[str, str]:

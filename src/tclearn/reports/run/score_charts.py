@@ -1,6 +1,6 @@
 """Charts of the final model's scores on the test set T, with intervals and baselines."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
@@ -93,7 +93,7 @@ def gain_parts(run: RunResult) -> Iterator[Part]:
     shown = {score.site for score in _list_shown(run, performance.scores)}
     if None in shown:
         small_sites = {row.site for row in gain.sites if (row.row_count or 0) < ROWS_MIN}
-        hidden = small_sites - shown
+        hidden = (small_sites | {score.site for score in performance.scores}) - shown
         if sites := [row for row in gain.sites if row.site not in hidden and row.gain is not None]:
             yield _chart_gains(gain, sites)
         yield tabulate_gain(gain, hidden)
@@ -151,7 +151,10 @@ def score_table(run: RunResult) -> Iterator[Table]:
     if is_shown and run.facts.performance and (risk := describe_risk(run.facts.performance)):
         about += f" Mean risk: {risk}."
     if len(shown) < len(stated):
-        about += f" Scores of fewer than {ROWS_MIN} rows are only in {SCORES_FILE}."
+        about += (
+            f" Scores of fewer than {ROWS_MIN} rows are only in {SCORES_FILE}, and so are those "
+            "that would reveal them by subtraction."
+        )
 
     columns = ("site", *map(name_metric, metrics))
     if len(rows) == 1:  # a row for each metric fits a phone
@@ -162,7 +165,7 @@ def score_table(run: RunResult) -> Iterator[Table]:
 
 
 def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:
-    """Keep the scores that rest on at least `ROWS_MIN` rows.
+    """Keep the scores that rest on at least `ROWS_MIN` rows, and reveal none that do not.
 
     A run with arrivals or withdrawals states no row counts, so its predictions are counted instead.
     """
@@ -171,11 +174,29 @@ def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:
         table = run.predictions
         counts.update(table.get("site", ()))
         counts[None] = len(table)
-    return [
-        score
-        for score in scores
-        if (counts[score.site] if score.row_count is None else score.row_count) >= ROWS_MIN
-    ]
+    by_metric = defaultdict[str, dict[str | None, int]](dict)
+    site_counts = Counter[str | None]()
+    for score in scores:
+        count = counts[score.site] if score.row_count is None else score.row_count
+        by_metric[score.metric][score.site] = count
+        site_counts[score.site] = max(site_counts[score.site], count)
+
+    # A site's metrics follow from each other, so a site that covers another hides all of them.
+    hidden_sites = _choose_hidden(site_counts, set())
+    hidden = {metric: _choose_hidden(rows, hidden_sites) for metric, rows in by_metric.items()}
+    return [score for score in scores if score.site not in hidden[score.metric]]
+
+
+def _choose_hidden(counts: Mapping[str | None, int], given: set[str | None]) -> set[str | None]:
+    """Add the small sites, and then the next smallest until together they have `ROWS_MIN` rows.
+
+    The whole test set, None, less the sites that are shown gives the hidden ones together.
+    """
+    hidden = given | {site for site, count in counts.items() if count < ROWS_MIN}
+    for site in sorted(filter(None, counts), key=counts.__getitem__):
+        if 0 < sum(counts.get(other, 0) for other in hidden) < ROWS_MIN:
+            hidden.add(site)
+    return hidden
 
 
 def _chart(

@@ -51,18 +51,21 @@ def selection_charts(run: RunResult) -> Iterator[Part]:
     meaning = "that did worst on G. That is not misconduct: some update is last in every round"
     if has_weights:
         meaning = "that got no weight in the step. That is not misconduct"
+    values = tuple(tuple(map(_share_left_out, row)) for row in cells)
+    has_bright = any(map(any, values))
+    legend = f"A bright cell is an update {meaning}." if has_bright else "No update was left out."
     yield HeatMap(
         key="selection",
         title="Whose updates were left out",
         about=(
-            f"A bright cell is an update {meaning}. A cross marks a poisoned update. A gap is an "
+            f"{legend} A cross marks a poisoned update. A gap is an "
             f"update that was missing, or was rejected before the ranking.{grouped}"
         ),
         x=ChartAxis("block"),
         y=ChartAxis(""),
         columns=tuple(str(slots[0]) for slots in columns),
         rows=hospitals,
-        values=tuple(tuple(map(_share_left_out, row)) for row in cells),
+        values=values,
         unit=ChartAxis("left out", 0.0, 1.0, percent=True),
         marks=tuple(tuple(map(_mark, row)) for row in cells),
         notes=tuple(

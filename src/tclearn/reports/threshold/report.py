@@ -30,6 +30,7 @@ from ..charts.chart import GridCell, GridChart, GridPanel, LineChart
 from ..drawing import PAPER_PX, svg
 from ..page.document import render
 from ..page.parts import Absent, Listing, Page, PageSection, Part, Verdict
+from ..page.site_names import name_sites
 from ..run.ledger_part import ledger_section
 from ..run.sequence_part import draw_slots, link_slots
 from .answer import (
@@ -131,7 +132,7 @@ def tolerance_page(folder: Path) -> Page:
     curve = chart_scores(facts)
     grid = _chart_thresholds(facts)
     overview = (table, evidence) if curve is None else (grid, table, evidence)
-    return Page(
+    page = Page(
         kicker="tclearn · thresholds of a scenario",
         title=facts.scenario + ("" if facts.extent == "complete" else " (provisional)"),
         answers=list_answers(facts),
@@ -152,6 +153,7 @@ def tolerance_page(folder: Path) -> Page:
         picture=curve or grid,
         opens_with_verdict=True,
     )
+    return name_sites(page, facts.sites, facts.sites or ())
 
 
 def _tabulate_evidence(facts: ToleranceFacts, folder: Path) -> Table:

@@ -414,6 +414,8 @@ class ToleranceFacts:
     defence: DefenceTrial | None = None
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
+    sites: Mapping[str, str] | None = None
+    """By hospital, the name of its site in the data, unless all sites are named like them."""
     notes: tuple[str, ...] = ()
     """Warnings about settings of the scenario that had no effect or were dropped."""
     extent: Extent = "complete"
@@ -445,6 +447,8 @@ class FaultTolerance:
     point."""
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
+    sites: Mapping[str, str] | None = None
+    """By hospital, the name of its site in the data, unless all sites are named like them."""
     notes: tuple[str, ...] = ()
     """Warnings about settings that had no effect or were dropped, and about optional steps that
     could not run."""
@@ -476,6 +480,7 @@ class FaultTolerance:
             "defence": None if self.defence is None else asdict(self.defence),
             "quorum_change": None if self.quorum_change is None else asdict(self.quorum_change),
             "revealing_colluders": self.revealing_colluders,
+            **({"sites": dict(self.sites)} if self.sites else {}),
             "notes": list(self.notes),
             "extent": self.extent,
             "quick": self.quick,

@@ -148,7 +148,8 @@ def gain_rows(gain: Gain) -> Lines:
     count = gain.trained_counts.get(_find_rival(gain), gain.hospital_count)
     if count < gain.hospital_count:
         yield Detail(
-            "baseline", f"local training was tried at {count} of {gain.hospital_count} hospitals"
+            "baseline",
+            f"{name_rival(gain)} was tried at {count} of {gain.hospital_count} hospitals",
         )
     if gain.sites:
         yield "per site", _describe_sites(gain.sites)
