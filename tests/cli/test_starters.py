@@ -179,7 +179,7 @@ def run_starter(*words):
     _, instruction, starter = out.partition("and run it:")
     if not instruction:
         said = " ".join(out.split())
-        assert "too few" in said or "needs every class" in said
+        assert "too few" in said or "needs two classes" in said
         return
     Path("starter.yaml").write_text(starter, "utf-8")
     status, out, err = called("run", "starter.yaml", "--out", "out", *flags(ONE_ROUND))

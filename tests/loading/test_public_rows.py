@@ -73,7 +73,7 @@ def test_the_test_fold_of_a_public_site_is_public():
         (["data.global={origin: a}"], "origin"),
         (["data.global={site: []}"], "missing"),
         (["data.global={fold: [0, 1, 2, 3]}"], "every row"),
-        (["data.global={outcome: 1}"], "every class"),
+        (["data.global={outcome: 1}"], "two classes"),
         (["data.global={fold: 1}", "data.patient=pair"], "inside and outside"),
         (["data.test={site: north}"], "T is empty"),
         (["data.test={site: [east, south, west]}"], "no row to train on"),

@@ -209,9 +209,10 @@ def test_rows_are_moved_to_hospitals_that_lack_some_and_to_no_others() -> None:
     assert even[2].tolist() == parts[2].tolist()
 
 
-def test_a_g_without_one_of_the_classes_is_refused() -> None:
-    with pytest.raises(SplitError, match=r"^global_ppm: G would .* none of class 'class 0'; raise"):
-        split(numbered(100), 2, Iid(), global_ppm=1, local_ppm=250_000, seed=1)
+@pytest.mark.parametrize(("ppm", "found"), [(1, "no class"), (10_000, "only class")])
+def test_a_g_with_fewer_than_two_classes_is_refused(ppm, found) -> None:
+    with pytest.raises(SplitError, match=rf"^global_ppm: G would .* {found}"):
+        split(numbered(100), 2, Iid(), global_ppm=ppm, local_ppm=250_000, seed=1)
 
 
 @pytest.mark.parametrize(
