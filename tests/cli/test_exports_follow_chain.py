@@ -158,7 +158,9 @@ def test_a_watermark_of_a_private_model_depends_on_no_hospitals_rows(tmp_path, m
         (["secrets=seed"], False),
     ],
 )
-def test_a_model_whose_noise_follows_from_the_seed_gets_a_warning(tmp_path, settings, is_exposed):
+def test_a_model_whose_noise_follows_from_the_seed_is_exported_only_by_force(
+    tmp_path, settings, is_exposed
+):
     scenario = {"rounds": 1, "hospitals": 4, "model": "mlp", "training": {"baselines": "none"}}
     frame = draw_patients(600, log_odds=0)
     api.run(
@@ -167,8 +169,12 @@ def test_a_model_whose_noise_follows_from_the_seed_gets_a_warning(tmp_path, sett
         data=frame,
         label="outcome",
         patient="each-row",
-        settings=settings,
+        settings=[*settings, "data.label.positive=ill"],
     )
-    for line in ("export-model run", f"{EMBED} hospital-1"):
+    if is_exposed:
+        refused = tclearn("export-model", "run", cwd=tmp_path)
+        assert (refused.returncode, "secrets=random" in refused.stderr) == (2, True)
+        assert not list(tmp_path.glob("*.safetensors*"))
+    for line in (f"export-model run{' --force' * is_exposed}", f"{EMBED} hospital-1"):
         done = tclearn(*line.split(), cwd=tmp_path)
-        assert (done.returncode, "secrets=random" in done.stderr) == (0, is_exposed)
+        assert (done.returncode, "no privacy guarantee" in done.stderr) == (0, is_exposed)

@@ -123,6 +123,15 @@ def test_visits_are_classified_at_the_cut_off_of_the_run(copy):
         assert owner.classify(moved) == [is_above] * 3
 
 
+def test_a_visit_with_a_number_that_the_model_would_clip_has_no_score(copy):
+    VISITS[:1].assign(Age=999).to_csv(copy / "anna/c.csv", index=False)
+    vault(copy, f"add cloud/anna anna/c.csv {ADD}")
+    vault(copy, "screen cloud/anna cloud/model --out anna/result")
+    opened = vault(copy, "open anna/result --key anna/key")
+    assert [visit["percent"] is None for visit in opened["visits"]] == [False] * 3 + [True]
+    assert "Age" in opened["remarks"][0]
+
+
 def test_shortened_cells_are_reported_as_altered(copy):
     path = copy / "cloud/anna/000001.visit"
     visit = files.read(files.VisitFile, path)

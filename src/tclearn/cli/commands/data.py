@@ -66,7 +66,7 @@ def check(
     from tclearn.loading.data import check_data
     from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data, is_data_file
     from tclearn.loading.scenario import scenario_from
-    from tclearn.osutil.files import check_page, write_page
+    from tclearn.osutil.files import check_page, encode_page, write_patient_file
     from tclearn.reports.data.dictionary import as_json, check_parts
 
     if html is not None:
@@ -86,7 +86,9 @@ def check(
             from tclearn.reports.data.contact_sheet import render_contact_sheet
 
             bar.step("drawing the images")
-            write_page(html, render_contact_sheet(result), "--html")
+            write_patient_file(
+                html, encode_page(render_contact_sheet(result)), "--html", is_page=True
+            )
             parts = chain([f"The contact sheet is in {html}. It shows patients.", ""], parts)
     status = ExitStatus.USAGE if result.stops else ExitStatus.OK
     notes = ["error: settle the points above first"] if result.stops else []
@@ -138,7 +140,7 @@ def mark(
         mark_file_learnably,
     )
     from tclearn.analysis.watermarking.keys import read_key
-    from tclearn.osutil.files import check_new, write_new
+    from tclearn.osutil.files import check_new, write_patient_file
 
     destination = normalise_text(destination)
     path = out or file.with_name(f"{file.stem}-{destination.replace('/', '-')}{file.suffix}")
@@ -148,7 +150,7 @@ def mark(
         marked = mark_file_learnably(file, secret, destination)
     else:
         marked = mark_file(file, secret, destination, keep or (), decimal)
-    write_new({path: marked.content})
+    write_patient_file(path, marked.content)
     counts = ", ".join(f"{count} of {name}" for name, count in marked.changed.items())
     lines = [
         f"{path}: watermarked for {destination}",
@@ -207,7 +209,7 @@ def seal(
     from tclearn.fl.data.arrays import read_arrays
     from tclearn.fl.watermarking.signatures import ALGORITHM, embed_signature
     from tclearn.fl.watermarking.signed_files import sign_data_file, signature_path
-    from tclearn.osutil.files import write_new
+    from tclearn.osutil.files import write_new, write_patient_file
 
     signer = private_key(ALGORITHM, read_key(key, make=True))
     if inside:
@@ -215,7 +217,7 @@ def seal(
         arrays = read_arrays(file)
         images = find_images(file, arrays)
         arrays |= {name: embed_signature(image, signer) for name, image in images.items()}
-        write_new({path: encode_arrays(arrays)})
+        write_patient_file(path, encode_arrays(arrays))
     else:
         path = out or signature_path(file)
         write_new({path: sign_data_file(file, signer)})
@@ -267,12 +269,12 @@ def unseal(
     from tclearn.fl.data.arrays import read_arrays
     from tclearn.fl.watermarking.signatures import verify_and_restore
     from tclearn.fl.watermarking.signed_files import public_key
-    from tclearn.osutil.files import write_new
+    from tclearn.osutil.files import write_patient_file
 
     path = out or file.with_name(f"{file.stem}-original{file.suffix}")
     arrays, key = read_arrays(file), public_key(signer)
     arrays |= {
         name: verify_and_restore(image, key) for name, image in find_images(file, arrays).items()
     }
-    write_new({path: encode_arrays(arrays)})
+    write_patient_file(path, encode_arrays(arrays))
     return Output([f"{path}: the original images"], {"file": str(path)})

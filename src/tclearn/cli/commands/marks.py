@@ -48,15 +48,19 @@ def export_model(
     ] = None,
     out: Annotated[Path | None, typer.Option(help="The file; by default named after RUN.")] = None,
     onnx: Annotated[bool, typer.Option("--onnx", help="Also write an ONNX file.")] = False,
+    force: Annotated[
+        bool, typer.Option("--force", help="Export although the noise follows from the seed.")
+    ] = False,
 ) -> Output:
     """Export the model of a run with a signed provenance statement (its card)."""
     from tclearn.analysis.watermarking import models
     from tclearn.analysis.watermarking.cards import card_path
+    from tclearn.analysis.watermarking.serving import OWN_UNIT
     from tclearn.reports.console.marks import cut_off_facts, input_facts
 
     name = run.resolve().name.removesuffix(ARCHIVE_SUFFIX)
     path = out or Path(f"{name}{f'-{member}' if member else ''}.safetensors")
-    export = models.export_model(run, path, member=member, height=height, onnx=onnx)
+    export = models.export_model(run, path, member=member, height=height, onnx=onnx, force=force)
     data = {
         "model": str(path),
         "onnx": str(path.with_suffix(".onnx")) if onnx else None,
@@ -72,6 +76,8 @@ def export_model(
     facts = [("model", f"{path}: accepted at height {export.height}")]
     if onnx:
         onnx_input = "raw measurements" if export.preprocessing else "preprocessed features only"
+        if export.preprocessing and export.preprocessing["outputs"]["task"] == "regression":
+            onnx_input += f", and unlike the weights returns {OWN_UNIT}"
         facts.append(("onnx", f"{data['onnx']}: takes {onnx_input}"))
     if export.frozen_caveat is not None:
         facts.append(("caveat", export.frozen_caveat))
