@@ -5,6 +5,7 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import pyarrow as pa
 import pytest
 
 import tclearn
@@ -103,3 +104,13 @@ def test_a_label_without_a_frame_is_not_ignored_silently(tmp_path, capfd):
     settings = {"rounds": 1, "signature": "Ed25519", "training.baselines": "none"}
     tclearn.run("honest", tmp_path / "run", settings=settings, label="died")
     assert "data.label" in capfd.readouterr().err
+
+
+def test_a_column_of_arrow_string_views_is_read_like_other_text(tmp_path):
+    texts = pa.array(["x", "y", None, "z"] * 50, pa.string_view())
+    frame = pd.DataFrame({"a": np.arange(200) % 37 / 3, "outcome": [0, 0, 1, 1, 1] * 40})
+    checks = [
+        tclearn.check(frame.assign(ward=ward), label="outcome", patient="each-row")
+        for ward in (pd.arrays.ArrowExtensionArray(texts), texts.to_pylist())
+    ]
+    assert repr(checks[0]) == repr(checks[1])

@@ -72,6 +72,9 @@ CONTRAST = """(cell) => {
             "zurich, zurich-nord, zurich nord",
             "Zürich, zurich nord, zurich nord",
         ),
+        ({"site-1": "北京"}, "site-1.twin, a/site-1.twin", "北京 (site-1).twin, a/site-1.twin"),
+        ({"are": "Åre"}, "are", "Åre"),
+        ({"lyon": "Lyon"}, "lyon", "Lyon"),
         ({"site-101": "101"}, "site-101", None),
         ({"other": "Other", "are": "Åre", "a": "北京"}, "a few other sites are", None),
         ({"hospital-1": "hospital-2", "hospital-2": "Bonn"}, "hospital-1, hospital-2", None),
@@ -119,8 +122,7 @@ def test_the_page_and_the_figures_of_a_run_name_the_sites(run, tmp_path):
     page = run_page(load_run(run))
     markup = render(page)
     assert "北京(site-2)poisoned" in read_words(markup)
-    # The boxes of a sequence diagram keep the ids, which stand in the names of its lanes.
-    check_names(read_words(re.sub(r"<g data-step.*?</g>", "", markup, flags=re.DOTALL)))
+    check_names(read_words(markup))
 
     keys = ("selection", "scores-local", "bytes-between", "trust")
     figures = [figure for figure in collect_figures(page) if figure.key in keys]
