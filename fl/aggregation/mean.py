@@ -6,7 +6,7 @@ attack: one update moves it anywhere.
 """
 
 import itertools
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 import numpy as np
 import torch
@@ -37,16 +37,20 @@ def fedavg(updates: Iterable[Update]) -> torch.Tensor:
                 f"{ordered[0].author} sent {length} parameters, {update.author} {len(update.delta)}"
             )
 
-    sample_count = sum(update.sample_count for update in ordered)
-    mean = torch.empty(length, dtype=torch.float32)
-    for start in range(0, length, BLOCK_SIZE):
-        block = slice(start, start + BLOCK_SIZE)
-        # NumPy's sum would keep another one of two NaNs, and so change a diverged model's digest.
-        total = torch.zeros(min(BLOCK_SIZE, length - start), dtype=torch.float64)
-        for update in ordered:
-            with np.errstate(invalid="ignore"):  # an update may hold a signalling NaN
-                weighted = update.delta.values[block].astype(np.float64)
-            weighted *= update.sample_count
-            total += torch.from_numpy(weighted)
-        mean[block] = total / sample_count
-    return mean
+    with np.errstate(invalid="ignore"):  # an update may hold a signalling NaN
+        means = [
+            _average_block(ordered, start, min(start + BLOCK_SIZE, length))
+            for start in range(0, length, BLOCK_SIZE)
+        ]
+    return means[0] if len(means) == 1 else torch.cat(means)
+
+
+def _average_block(updates: Sequence[Update], start: int, stop: int) -> torch.Tensor:
+    """The mean of a range of parameters, which fits the caches in float64."""
+    # NumPy's sum would keep another one of two NaNs, and so change a diverged model's digest.
+    total = torch.zeros(stop - start, dtype=torch.float64)
+    for update in updates:
+        weighted = update.delta.values[start:stop].astype(np.float64)
+        weighted *= update.sample_count
+        total += torch.from_numpy(weighted)
+    return (total / sum(update.sample_count for update in updates)).float()
