@@ -94,11 +94,16 @@ def test_within_keeps_to_the_limit():
     assert all(row.origin.norm > 0 for row in outcome.updates)
 
 
+def set_digits(folder):
+    file = write_digits(folder / "digits.csv")
+    return f"data={{source: '{file}', label: target, patient: each-row}}"
+
+
 @pytest.mark.parametrize(("leader", "is_ruined"), [(1, True), (4, False)])
 def test_only_an_untrained_network_can_still_be_erased_as_the_manual_says(
     tmp_path, leader, is_ruined
 ):
-    data = f"data={{source: '{write_digits(tmp_path / 'digits.csv')}', label: target}}"
+    data = set_digits(tmp_path)
     with allowed():
         score, custom_score = (
             learned(
@@ -111,7 +116,7 @@ def test_only_an_untrained_network_can_still_be_erased_as_the_manual_says(
 
 
 def test_erasing_one_layer_ruins_a_network_that_is_too_large_to_erase_whole(tmp_path):
-    data = f"data={{source: '{write_digits(tmp_path / 'digits.csv')}', label: target}}"
+    data = set_digits(tmp_path)
     settings = data, "model={kind: mlp, hidden: [16, 256]}", "rounds=4"
     whole, layer = (
         learned(*settings, poison(f"hospital: 1, attack: erase{keys}")).on_test.coalition
