@@ -70,8 +70,17 @@ def _find_resident(samples: Samples, device: str) -> Batch | None:
         used_bytes = sum(features.nbytes + truth.nbytes for features, truth in resident)
         if used_bytes + len(samples) * count_row_bytes(samples) > _RESIDENT_BYTES_MAX:
             return None
-        features, truth = zip(*_transfer(samples, np.arange(len(samples)), 1, device), strict=True)
-        copies[device] = torch.cat(features), torch.cat(truth)
+        rows = np.arange(len(samples))
+        features, truth = (
+            part.new_empty((len(rows), *part.shape[1:]))
+            for part in _take(samples, rows[:1], device)
+        )
+        start = 0
+        for some_features, some_truth in _transfer(samples, rows, 1, device):
+            block = slice(start, start + len(some_truth))
+            features[block], truth[block] = some_features, some_truth
+            start = block.stop
+        copies[device] = features, truth
     return copies[device]
 
 

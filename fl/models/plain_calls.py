@@ -125,6 +125,7 @@ class LastLoaded:
         key = name_weights(weights), mode, device
         if self._module is None or key != self._key:
             self._module = None  # two modules may not fit a GPU
-            self._module = load(weights, mode, device)
+            with torch.inference_mode(False):  # the module outlives the mode of a user's code
+                self._module = load(weights, mode, device)
             self._key = key
         return self._module

@@ -27,6 +27,8 @@ def name_weights(tensors: Mapping[str, torch.Tensor]) -> Digest:
 
 
 def _digest_large(tensor: torch.Tensor) -> bytes:
+    if tensor.is_inference():  # torch counts no changes of such a tensor
+        return hashlib.sha256(_view_bytes(tensor)).digest()
     known: tuple[int, bytes] | None = _DIGESTS.get(tensor)  # type: ignore[no-untyped-call]  # torch's
     if known is None or known[0] != tensor._version:
         known = _DIGESTS[tensor] = tensor._version, hashlib.sha256(_view_bytes(tensor)).digest()

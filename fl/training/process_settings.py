@@ -112,13 +112,13 @@ def _list_cuda_switches() -> list[_Switch]:
     backends: Any = torch.backends  # its switches have no annotations
     cuda, cudnn = backends.cuda, backends.cudnn
 
-    def allow_tf32(on: bool, *operations: Any) -> None:
-        for operation in operations:
-            operation.fp32_precision = "tf32" if on else "ieee"
-
+    # torch has an older and a newer switch for TF32, and refuses to read the older if they differ.
     def allow_cudnn_tf32(on: bool) -> None:
-        cudnn.allow_tf32 = on  # torch refuses to read this older switch if the two disagree
-        allow_tf32(on, cudnn.conv, cudnn.rnn)
+        cudnn.allow_tf32 = on
+        cudnn.conv.fp32_precision = cudnn.rnn.fp32_precision = "tf32" if on else "ieee"
+
+    def allow_product_tf32(on: bool) -> None:
+        torch.set_float32_matmul_precision("high" if on else "highest")
 
     return [
         # It would choose kernels by their speed at the time.
@@ -128,9 +128,7 @@ def _list_cuda_switches() -> list[_Switch]:
             lambda: "tf32" in (cudnn.conv.fp32_precision, cudnn.rnn.fp32_precision),
             allow_cudnn_tf32,
         ),
-        _Switch(
-            lambda: cuda.matmul.fp32_precision == "tf32", lambda on: allow_tf32(on, cuda.matmul)
-        ),
+        _Switch(lambda: cuda.matmul.fp32_precision == "tf32", allow_product_tf32),
         # In the mode `warn`, the gradients of these kinds of attention are not deterministic.
         _Switch(cuda.mem_efficient_sdp_enabled, cuda.enable_mem_efficient_sdp),
         _Switch(cuda.cudnn_sdp_enabled, cuda.enable_cudnn_sdp),
@@ -153,6 +151,7 @@ def _save_torch(undo: ExitStack) -> None:
     undo.callback(torch.set_default_dtype, torch.get_default_dtype())
     torch.set_default_dtype(torch.float32)
     undo.callback(_remove_race_filter)
+    _save_precisions(undo)
     for switch in _list_cuda_switches():
         undo.callback(switch.turn, switch.is_on())
     for generator in torch.cuda.default_generators:  # none until CUDA has started
@@ -172,6 +171,18 @@ def _save_torch(undo: ExitStack) -> None:
     ):
         undo.callback(enable, is_enabled())
         enable(True)
+
+
+def _save_precisions(undo: ExitStack) -> None:
+    """Note the precision of each operation, which a `_Switch` knows only as on or off."""
+    import torch
+
+    backends: Any = torch.backends
+    cudnn = backends.cudnn
+    for operation in (backends.cuda.matmul, backends.mkldnn.matmul, cudnn.conv, cudnn.rnn):
+        undo.callback(setattr, operation, "fp32_precision", operation.fp32_precision)
+    with suppress(RuntimeError):  # the caller has used only the newer switches
+        undo.callback(torch.set_float32_matmul_precision, torch.get_float32_matmul_precision())
 
 
 def _set_attribute(undo: ExitStack, owner: object, name: str, value: object) -> None:

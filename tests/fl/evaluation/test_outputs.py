@@ -129,6 +129,17 @@ def test_the_loss_of_cox_compares_all_rows_although_they_are_scored_in_batches()
     assert loss(spec, weights, samples) == pytest.approx(expected, rel=1e-5)
 
 
+def test_weights_from_inference_mode_are_scored_and_spoil_no_later_gradient(spec):
+    net = replace(spec.net, swaps_weights=False)
+    weights, rows = initial_weights(spec, 1), torch.tensor(draw(4).features)
+    with torch.inference_mode():
+        outputs = net.scores({name: weight.clone() for name, weight in weights.items()}, rows)
+    again = net.scores(weights, rows.requires_grad_())
+    again.sum().backward()
+    assert again.equal(outputs)
+    assert rows.grad.any()
+
+
 def test_a_large_mlp_is_cached_too():
     spec = ModelSpec("mlp", 2000, 3, (100,))
     weights, samples = initial_weights(spec, 1), draw(90)

@@ -8,7 +8,7 @@ import torch
 import tclearn
 from tclearn.errors import Error, is_out_of_memory
 from tclearn.fl.models import devices, model_cache
-from tclearn.fl.training.process_settings import settings_restored
+from tclearn.fl.training.process_settings import borrowed_settings, settings_restored
 from tclearn.loading.scenario import load
 from tclearn.studies.scheduling.engine import limit_workers
 from tests.support.auditors import audit
@@ -135,6 +135,14 @@ def test_a_loop_that_trains_on_a_gpu_which_the_run_does_not_name_is_refused(gpu,
         play(tmp_path / "run", "cpu", {"loop": loop})
 
 
+def test_a_loop_that_needs_the_gpu_is_refused_with_trust_root(gpu, tmp_path):
+    device, exists = gpu
+    loop = written(tmp_path, "loop.py", LOOP.format(prelude="pass", move="cuda()"))
+    keys = {"combination": {"rules": ["trust-root"]}, "data": {"root_fraction": "10 %"}}
+    with exists(), pytest.raises(Error, match="trust-root"):
+        play(tmp_path / "run", device, {"loop": loop}, **keys)
+
+
 def test_a_noisy_gpu_signs_each_score_alike_after_a_crash_and_a_resumption(tmp_path, monkeypatch):
     monkeypatch.setattr(model_cache, "_OUTPUTS_MAX", 0)
     settings = [
@@ -197,6 +205,20 @@ def test_a_run_pins_the_kernels_of_cuda_and_restores_the_callers(tmp_path):
         assert torch.backends.cudnn.benchmark
         assert torch.backends.cudnn.allow_tf32
         assert torch.backends.cuda.mem_efficient_sdp_enabled()
+
+
+def test_either_kind_of_switch_for_tf32_can_be_read_in_a_run_and_is_restored():
+    backends = torch.backends
+    with settings_restored():
+        torch.set_float32_matmul_precision("medium")
+        backends.cudnn.conv.fp32_precision, backends.cudnn.rnn.fp32_precision = "ieee", "tf32"
+        with borrowed_settings():
+            assert not backends.cuda.matmul.allow_tf32
+            assert not backends.cudnn.allow_tf32
+            assert torch.get_float32_matmul_precision() == "highest"
+        assert torch.get_float32_matmul_precision() == "medium"
+        assert backends.cudnn.conv.fp32_precision == "ieee"
+        assert backends.cudnn.rnn.fp32_precision == "tf32"
 
 
 @pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a GPU")

@@ -9,9 +9,8 @@ from collections.abc import Iterator
 
 from tclearn.config.schema.notices import Opinion
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.fl.evaluation.scoring import try_evaluate
 from tclearn.fl.models.model import from_bytes
-from tclearn.fl.tasks.base import clip_for_vote
+from tclearn.fl.validation.validate import estimate
 from tclearn.ledger.format.notice import OpinionNotice
 from tclearn.ledger.state import ChainState
 
@@ -64,7 +63,7 @@ class Experts:
         cases = self._incarnation.data.expert_set
         if cases is not None and len(cases):
             weights = from_bytes(plan.model, incarnation.replica.model)
-            score = try_evaluate(plan.model, weights, cases, plan.thresholds.score)
+            score = estimate(plan.model, weights, cases, plan.thresholds.score, epsilon_ppm=0)
             if score is not None:
-                return clip_for_vote(score)
+                return score.ppm
         return incarnation.validator.local_score(incarnation.replica.model)
