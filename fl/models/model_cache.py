@@ -29,10 +29,10 @@ class ModelCache:
         )
         self.scores: LruCache[Any] = LruCache(
             count_max=_CPU_SCORES_MAX if device == CPU else _GPU_SCORES_MAX,
-            bytes_max=0,
-            count_bytes=lambda _: 0,
+            bytes_max=OUTPUT_BYTES_MAX,
+            count_bytes=lambda result: len(result) if isinstance(result, bytes) else 0,
         )
-        """Small results that follow from outputs, and outlive them."""
+        """The results that hospitals must agree on: scores, and the bytes of directions."""
 
     def __reduce__(self) -> tuple[Callable[[str], "ModelCache"], tuple[str]]:
         """A worker process begins with empty caches."""

@@ -1,5 +1,6 @@
 """Runs on a GPU: on an imitated one, and on a real one if there is any."""
 
+import json
 from contextlib import nullcontext
 
 import pytest
@@ -10,11 +11,12 @@ from tclearn.errors import Error, is_out_of_memory
 from tclearn.fl.models import devices, model_cache
 from tclearn.fl.training.process_settings import borrowed_settings, settings_restored
 from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.studies.scheduling.engine import limit_workers
 from tests.support.auditors import audit
 from tests.support.imitated_gpu import GPU, imitated_gpu
 from tests.support.interruption import resume, run_with_copy
-from tests.support.own_code import written
+from tests.support.own_code import allowed, written
 
 pytestmark = pytest.mark.slow
 
@@ -160,6 +162,32 @@ def test_a_noisy_gpu_signs_each_score_alike_after_a_crash_and_a_resumption(tmp_p
         assert audit(result.path)[0] == 0
     status, report = audit(tmp_path / "whole", "--level", "L4")
     assert (status, report["findings"]) == (3, [])
+
+
+ATTACK = """
+def poison_update(update, chance, public):
+    features, _ = public.global_set
+    return update * public.predict(features).abs().mean()
+"""
+
+
+@pytest.mark.parametrize("attack", ["just-kept", "attack.py"])
+def test_an_attack_that_asks_a_noisy_gpu_is_resumed(tmp_path, attack):
+    written(tmp_path, "attack.py", ATTACK)
+    keys = {"selection": {}, "faults": [{"kind": "poison", "hospital": 1, "attack": attack}]}
+    text = json.dumps(SMALL | keys | {"training": TRAINING | {"device": GPU}})
+    with allowed(), imitated_gpu(noise=1e-3):
+        scenario = load(written(tmp_path, "attacked.yaml", text))
+        run_with_copy(scenario, tmp_path / "whole", tmp_path / "cut", height=2)
+        assert resume(tmp_path / "cut").status == "finished"
+
+
+def test_all_hospitals_get_one_direction_from_a_noisy_gpu():
+    settings = [f"training.device='{GPU}'", "proof.norm_bound=1", "model={kind: mlp}"]
+    with imitated_gpu(noise=1e-2):
+        coalition = bootstrap(load("fedavg", settings))
+        directions = {coalition.plan.direction(coalition.first_model.file) for _ in range(2)}
+    assert len(directions) == 1
 
 
 def test_an_audit_without_the_gpu_convicts_nobody_and_takes_a_tolerance(gpu, tmp_path):
