@@ -127,6 +127,7 @@ class Case:
             data:
               source: table-{self.seed}.csv
               label: {{column: y, positive: sick}}
+              patient: each-row
               site: site
               partition: by-site
               test: {{fold: T}}
