@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from ..errors import DataError
+from ..readers.suffixes import IMAGE_SUFFIXES
 from ..readers.text import normalise_text
 
 ENTRY_COUNT_MAX: Final = 1_000_000
@@ -28,13 +29,17 @@ class Entry(NamedTuple):
     is_folder: bool
 
 
-def walk_folder(root: Path, *, skips_deeper: bool = False) -> Iterator[Entry]:
-    """Yield the visible entries below a folder; `skips_deeper` ignores those nested too deeply.
+def walk_folder(root: Path, *, is_new: bool = False) -> Iterator[Entry]:
+    """Yield the visible entries below a folder.
+
+    Args:
+        is_new: Whether new work looks for all its sites. Every broken link is then an error, and
+            what is nested too deeply is skipped. A stored run may have had stray broken links.
 
     Raises:
         DataError: A folder cannot be read, a link is broken, or a limit is exceeded.
     """
-    for count, entry in enumerate(_walk(root, (), skips_deeper=skips_deeper), 1):
+    for count, entry in enumerate(_walk(root, (), is_new=is_new), 1):
         if count > ENTRY_COUNT_MAX:
             raise DataError(
                 f"{root}: more than {ENTRY_COUNT_MAX:,} files; name a folder with fewer"
@@ -42,9 +47,9 @@ def walk_folder(root: Path, *, skips_deeper: bool = False) -> Iterator[Entry]:
         yield entry
 
 
-def _walk(folder: Path, above: tuple[str, ...], *, skips_deeper: bool) -> Iterator[Entry]:
+def _walk(folder: Path, above: tuple[str, ...], *, is_new: bool) -> Iterator[Entry]:
     if len(above) > DEPTH_MAX:
-        if skips_deeper:
+        if is_new:
             return
         raise DataError(f"{folder}: more than {DEPTH_MAX} levels of folders; name one further down")
     try:
@@ -55,13 +60,11 @@ def _walk(folder: Path, above: tuple[str, ...], *, skips_deeper: bool) -> Iterat
         place, reason = error.filename or folder, str(error.strerror).lower()
         raise DataError(f"{place}: cannot be read ({reason}); name a readable folder") from None
     for name, is_folder, is_file in entries:
-        if not (is_folder or is_file):
+        if not (is_folder or is_file) and (is_new or name.lower().endswith(IMAGE_SUFFIXES)):
             raise DataError(f"{folder / name}: a broken link, or not a file; replace or remove it")
         yield Entry(above, folder / name, is_folder)
         if is_folder:
-            yield from _walk(
-                folder / name, (*above, printable_name(name)), skips_deeper=skips_deeper
-            )
+            yield from _walk(folder / name, (*above, printable_name(name)), is_new=is_new)
 
 
 def _is_hidden(name: str) -> bool:

@@ -175,8 +175,8 @@ def test_a_printed_starter_runs_one_round(seed):
 def run_starter(*words):
     """Check some data, and run the starter unless the check says that they are too few."""
     status, out, err = called("data", "check", *words)
-    assert status == 0, err
     _, instruction, starter = out.partition("and run it:")
+    assert status == (0 if instruction else 2), err
     if not instruction:
         said = " ".join(out.split())
         assert "too few" in said or "needs two classes" in said

@@ -176,6 +176,7 @@ def test_a_named_column_is_believed_and_its_patients_are_counted():
 
 def test_the_index_of_a_frame_can_name_the_patients():
     save(table(), "")
+    assert "'k'" in tclearn.check(table(k=WHO).set_index("k"), label="y").stops[-1]
     run = tclearn.run("s.yaml", data=table(k=WHO).set_index("k"), label="y", patient="k")
     assert len(np.unique(read_data(run.scenario.data).patients)) == 120
 
@@ -282,6 +283,7 @@ def test_a_pattern_gives_its_group_or_else_its_first_match(pattern):
         ("'patient00[0-8]'", "patient009_slice00.png"),
         ("'x*'", "60 files"),
         ("'(a'", "regular expression"),
+        ("'a{99999999999}'", "regular expression"),
         ("'(?<=t)[0-9]+'", "lookaround"),
     ],
 )
@@ -323,3 +325,28 @@ def test_a_site_behind_a_broken_link_is_an_error(kind):
     Path("scans/upland").symlink_to("unmounted")
     with pytest.raises(DataError, match="upland"):
         inspect_data_file("scans")
+    if kind == "images":  # a stored run reads its data without a review
+        assert len(read_data(read_slices("each-row").data)) == 60
+        with pytest.raises(DataError, match="upland"):
+            list_remarks(read_slices("each-row"))
+
+
+def test_a_misspelt_each_row_is_named():
+    with pytest.raises(tclearn.ScenarioError, match="'each-row'"):
+        save(table(), "patient: Each_Row")
+
+
+@pytest.mark.parametrize(
+    ("time", "keys"), [(0, ""), ("", 'missing: {values: [""], drop_rows: [t]}')]
+)
+def test_a_run_asks_for_the_time_of_the_censored_as_the_check_does(time, keys):
+    table(t=np.where(Y, (ROWS * 7 % 365 + 1).astype(str), str(time))).to_csv("t.csv", index=False)
+    data = f"{{source: t.csv, targets: [t, y], {EACH_ROW}, {keys}}}"
+    with pytest.raises(DataMismatchError, match=r"data\.censoring_time=COLUMN"):
+        list_remarks(parse(f"scenario: s\ntask: survival\ndata: {data}", "s.yaml"))
+
+
+def test_too_few_patients_for_a_scenario_are_no_success():
+    save(table(k=ROWS % 2))
+    status, out, _ = called("data", "check", "t.csv", "--set=data={label: y, patient: k}")
+    assert (status, "only 2 patients" in " ".join(out.split())) == (2, True)

@@ -162,8 +162,21 @@ def test_a_code_for_an_unknown_target_costs_its_rows(code):
         (ILL, np.where(SOME, 999, ILL * DAYS / 10 + ILL)),
         (GRADE, GRADE + RNG.random(ROWS).round(2) / 2),
         (BMI, np.exp(BMI / 10).round(3)),
+        (ILL, np.where(EVERY % 3, np.nan, 10 * ILL + AGE / 100)),
+        (BMI, np.where(EVERY % 3, np.nan, 2.2 * BMI)),
+        (BMI, (BMI > 30) * 1),
     ],
-    ids=["category", "gaps", "flag", "behind a code", "all classes", "number"],
+    ids=[
+        "category",
+        "gaps",
+        "flag",
+        "behind a code",
+        "all classes",
+        "number",
+        "a third",
+        "a third of a number",
+        "a cut",
+    ],
 )
 def test_a_leak_is_left_out(outcome, leak):
     save(outcome=outcome, x=leak)

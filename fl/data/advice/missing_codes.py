@@ -98,11 +98,15 @@ def _judge(codes: Measurements, row_count: int, others: Measurements) -> bool | 
     return None
 
 
-def report_code(name: str, code: Code) -> Finding:
-    """Return the finding on a code of a column, which declares it if it is clear."""
+def report_code(name: str, code: Code, *, has_rules: bool) -> Finding:
+    """Return the finding on a code of a column, which declares it if it is clear.
+
+    Args:
+        has_rules: Whether the column is a feature of a table, and not of an array.
+    """
     value = _spell(code.value)
     doubt = "far from all others: if that marks a missing value, "
-    doubt += "list it under data.missing.where, or save NaN in an array"
+    doubt += "list it under data.missing.where" if has_rules else "mark it as missing"
     return Finding(
         name,
         f"is {value} in {code.row_count} rows, {doubt}",

@@ -57,8 +57,8 @@ def ask_for_patients(*, of_folder: bool) -> Finding:
         return ask(
             "data.patient=PATTERN",
             f"{reason}. Give a regular expression for the patient's id in a file's name, such as "
-            "'patient[0-9]+' for patient003_slice05.png, or each-row if no patient has several "
-            "images",
+            "'patient[0-9]+' for patient003_slice05.png, or '\\d+' for the first number; a group "
+            "in parentheses is the id. Give each-row if no patient has several images",
         )
     return ask(
         "data.patient=COLUMN",

@@ -88,7 +88,7 @@ def _ask_about_targets(table: Table, spec: TableSpec, task: str) -> Finding | No
     if not task:
         return ask("task=TASK", "give survival for a time and then its event, or else regression")
     if task == "survival":
-        return _ask_about_survival(table, spec)
+        return ask_about_survival(table, spec)
 
     unclear = []
     for name in spec.targets if task == "multi-label" else ():
@@ -107,7 +107,7 @@ def _is_often_empty(table: Table, name: str) -> bool:
     return bool((read_names(table.cells(name), frozenset()).codes < 0).mean() > _EMPTY_SHARE_MAX)
 
 
-def _ask_about_survival(table: Table, spec: TableSpec) -> Finding | None:
+def ask_about_survival(table: Table, spec: TableSpec) -> Finding | None:
     """Ask for the event unless it is 0 and 1 or their words, and for what censored rows lack."""
     time, event = spec.targets
     counts = _count(table, event, spec)

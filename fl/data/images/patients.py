@@ -32,7 +32,7 @@ def find_patient_ids(files: Sequence[str], pattern: str) -> PatientIds:
     try:
         group = r"\2" if re.compile(pattern).groups else r"\1"
         ids = compute.replace_substring_regex(names, f"(?s)^.*?({pattern}).*$|^.*$", group)
-    except re.PatternError, arrow.ArrowInvalid:
+    except re.PatternError, OverflowError, RecursionError, arrow.ArrowInvalid:
         raise DataError(
             f"data.patient: expected each-row, or a regular expression without lookaround such as "
             f"'patient[0-9]+', found {pattern!r}"

@@ -6,6 +6,7 @@ has reviewed it. So a new refusal breaks no stored result.
 """
 
 import json
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
@@ -21,11 +22,13 @@ from tclearn.fl.data.advice.column_warnings import examine_data
 from tclearn.fl.data.advice.questions import ask_for_patients
 from tclearn.fl.data.advice.spellings import warn_of_site_names
 from tclearn.fl.data.findings import REMARK, SITE_DIFFERENCES, Finding, Question, join_findings
+from tclearn.fl.data.walking import walk_folder
 from tclearn.fl.tasks import TASKS
 from tclearn.formatting.shell import command_line
 
 from .data import account_for_rows, apply_task, read_data, remark_on_lost_categories
 from .data_digest import describe_reading
+from .site_files import read_site_tables
 from .table_spec import as_scenario_keys, build_table_spec
 
 
@@ -100,7 +103,14 @@ def list_patient_questions(data: DataSection) -> list[Finding]:
 def examine_section(data: DataSection, dataset: Dataset) -> list[Finding]:
     """Return the findings on the data that a section has read, which have their task."""
     spec = build_table_spec(data) if data.has_tables else None
-    return [*list_patient_questions(data), *examine_data(dataset, spec, data.confirmed)]
+    for site in data.folders:
+        deque(walk_folder(data.files[site], is_new=True), maxlen=0)  # a site may be a broken link
+    questions = list_patient_questions(data)
+    if spec is not None and dataset.task.name == "survival":  # this concerns dropped rows too
+        from tclearn.fl.data.advice.target_inference import ask_about_survival  # Arrow loads here
+
+        questions += filter(None, [ask_about_survival(*read_site_tables(data.files, spec))])
+    return [*questions, *examine_data(dataset, spec, data.confirmed)]
 
 
 def advise_on_scenario(data: DataSection, unsettled: Sequence[Finding]) -> str:

@@ -90,8 +90,8 @@ def check(
                 html, encode_page(render_contact_sheet(result)), "--html", is_page=True
             )
             parts = chain([f"The contact sheet is in {html}. It shows patients.", ""], parts)
-    status = ExitStatus.USAGE if result.stops else ExitStatus.OK
-    notes = ["error: settle the points above first"] if result.stops else []
+    status = ExitStatus.USAGE if result.obstacle else ExitStatus.OK
+    notes = ["error: settle the points above first"] if result.obstacle else []
     return Output(parts, partial(as_json, result), status, notes)
 
 

@@ -13,8 +13,10 @@ from tclearn.fl.readers.suffixes import (
     WORKBOOK_SUFFIXES,
     suffix_of,
 )
+from tclearn.fl.readers.text import split_words
 
 from ..schema.data_section import (
+    EACH_ROW,
     REDRAWN,
     ColumnsSection,
     DataSection,
@@ -28,6 +30,8 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
     """Check that the source is known, and that column keys are used only with a table."""
     if data.redraw and data.source not in REDRAWN:
         yield ("data", "redraw"), f"needs a generated data set: {', '.join(REDRAWN)}"
+    if data.patient != EACH_ROW and split_words(data.patient or "") == split_words(EACH_ROW):
+        yield ("data", "patient"), f"did you mean '{EACH_ROW}'?"
     yield from _problems_in_images(data)
     files = data.files
     if files and data.sha256 is not None and data.digests.keys() != files.keys():
