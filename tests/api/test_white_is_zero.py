@@ -52,6 +52,7 @@ def test_a_new_model_learns_from_both_encodings_and_predicts_them_alike(tmp_path
         file = tmp_path / "pictures" / ("healthy", "ill")[number % 2] / f"{number}.tif"
         save(file, draw(number), white_is_zero=number % 4 < 2)
     data = {"source": str(tmp_path / "pictures"), "patient": "each-row"}
+    data["label"] = {"positive": "ill"}
     scenario = {"hospitals": 2, "rounds": 2, "model": "logistic", "data": data}
     training = {"scheme": "fedavg", "baselines": "none"}
     run = tclearn.run(scenario | {"training": training}, tmp_path / "run", workers=1)
