@@ -214,13 +214,15 @@ def test_a_metric_may_be_missing_in_some_rounds_seeds_and_cells(run):
     code = """
 def measure(round):
     values = {"never": float("nan"), "early": 1 if round.number == 1 else None}
+    values["diverged"] = 1 if round.number == 1 else float("inf")
     if round.number == 2 and round.weights.norm() > 0 and round.seed % 2:
         values["accuracy"] = True
     return values
 """
     results = run(code, STEPS, "replications=4", "question.against={training.steps: 1}")
     table = results.replications
-    assert table[["never", "early"]].isna().all(axis=None)
+    assert table[["never", "diverged"]].isna().all(axis=None)
+    assert (table["early"] == 1).all()
     count = table["accuracy"].count()
     assert 0 < count < len(table)
     assert sum(cell.measures["accuracy"]["count"] for cell in results.facts.cells) == count

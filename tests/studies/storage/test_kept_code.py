@@ -2,6 +2,7 @@
 
 import shutil
 
+import numpy as np
 import pytest
 import torch
 
@@ -140,3 +141,21 @@ def test_a_refusal_to_resume_names_the_change_and_no_default_that_follows_from_i
     refusal = study(project, "study.yaml", *words, status=2).stderr
     assert "question.of is" in refusal
     assert "scenario." not in refusal
+
+
+def test_a_resume_keeps_the_checkpoints_that_gave_the_results(project):
+    with (project / "attack.py").open("a", encoding="utf-8") as file:
+        file.write("\ndef log(): open('log', 'w')")  # so that checkpoints are not compared
+    assert "scale.pt" in study(project, "study.yaml", "--out", "S").stderr
+    kept = files(project / "S" / "inputs")
+    torch.save(torch.tensor(9.0), project / "weights" / "scale.pt")
+    study(project, "study.yaml", "--out", "S", "--resume")
+    assert files(project / "S" / "inputs") == kept
+
+
+def test_the_arrays_that_a_measure_reads_are_not_copied(project):
+    np.save(project / "status.npy", np.ones(3))
+    load = "import numpy, pathlib\nS = numpy.load(pathlib.Path(__file__).parent / 'status.npy')\n"
+    write(project / "measure.py", load + "def measure(round): return {'size': S.sum()}")
+    study(project, "study.yaml", "--out", "S")
+    assert not list((project / "S").rglob("*.npy"))

@@ -149,7 +149,10 @@ class CustomMeasure:
         if not isinstance(returned, Mapping):
             function.refuse("a dictionary of names and numbers", f"{returned!r:.60}")
         values = {name: self._read_value(name, value) for name, value in returned.items()}
-        self._last_values |= values
+        for name, value in values.items():
+            # None skips a round, whereas a value that is not finite replaces the earlier one.
+            if returned[name] is not None or name not in self._last_values:
+                self._last_values[name] = value
         if len(self._last_values) > NAMES_MAX:
             function.refuse(f"at most {NAMES_MAX} names in all rounds", "more")
         return values

@@ -33,12 +33,24 @@ def collect_inputs(plan: StudyPlan) -> tuple[dict[str, Any], dict[str, bytes]]:
         users.setdefault(file, {})[repr(scenario.model)] = scenario
     files: dict[str, bytes | None] = {}
 
+    # The arrays of a file that only measures are more likely about patients than weights.
+    measure = file_part(plan.study.measure or "")[0]
+    trains = any(
+        str(file) == measure
+        for family in plan.families
+        for _, file in iter_files(family.task.scenario)
+    )
+
     def keep(file: str) -> str:
-        path = file
+        path, before = file, set(files)
         for scenario in users.get(file, {}).values():
             # Results name code by its file, so its copy must have that name.
             name = add_copy(Path(file), scenario, files, keeps_name=is_plugin(file))
             path = f"{INPUTS_FOLDER}/{name}"
+        if file == measure and not trains:
+            for name in files.keys() - before:
+                if name.lower().endswith(".npy"):
+                    del files[name]
         return path
 
     study = resolve_plan(plan, keep)
