@@ -3,6 +3,7 @@
 import json
 import shutil
 import struct
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -10,6 +11,12 @@ import pytest
 import tclearn
 from tclearn.fl.data.images.formats import read_header
 from tclearn.fl.data.images.pixels import read_pixels
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs.stored.preprocessing_file import (
+    match_polarity,
+    read_preprocessing,
+    write_preprocessing,
+)
 from tests.support.places import ROOT
 
 pytestmark = pytest.mark.slow
@@ -69,3 +76,16 @@ def test_an_earlier_model_reads_such_files_as_its_run_did(tmp_path):
         (predicted,) = model.predict(save(tmp_path / "new.tif", draw(5), white_is_zero=True))
     assert predicted.tolist() == pytest.approx(expected, abs=1e-6)
     assert predicted[1] > 0.5
+
+
+def test_a_recomputed_preprocessing_matches_that_of_an_earlier_run(tmp_path):
+    stored = tclearn.load_run(shutil.copytree(STORED / "run", tmp_path / "run"))
+    genesis = stored.reference.state.genesis
+    inputs = read_preprocessing(stored.path, genesis)
+    today = replace(inputs, image_profile=replace(inputs.image_profile, inverts_white_zero=True))
+    scratch = RunDirectory(tmp_path / "scratch")
+    write_preprocessing(scratch, today, genesis)
+    match_polarity(scratch, scratch.path, genesis)
+    assert read_preprocessing(scratch.path, genesis).image_profile == today.image_profile
+    match_polarity(scratch, stored.path, genesis)
+    assert read_preprocessing(scratch.path, genesis).image_profile == inputs.image_profile

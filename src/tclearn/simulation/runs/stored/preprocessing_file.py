@@ -8,6 +8,7 @@ signature: whoever can write to the run can also compute it.
 
 import json
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
@@ -60,6 +61,24 @@ def write_preprocessing(
         content["image_profile"] = profile = asdict(inputs.image_profile)
         if not profile["inverts_white_zero"]:
             del profile["inverts_white_zero"]
+    _write(directory, content, genesis)
+
+
+def match_polarity(directory: RunDirectory, run: Path, genesis: Genesis) -> None:
+    """Remove `inverts_white_zero` from a recomputed file if that of an earlier run lacks it.
+
+    If that run had read any picture differently, its data would not match its genesis.
+    """
+    with suppress(StoreError):  # the comparison of the files reports the damage
+        ours = _read(directory.path, genesis, lambda content: {**content})
+        if ours and "inverts_white_zero" in ours.get("image_profile", {}):
+            theirs = read_preprocessing(run, genesis)
+            if theirs is not None and not theirs.image_profile.inverts_white_zero:
+                del ours["image_profile"]["inverts_white_zero"]
+                _write(directory, ours, genesis)
+
+
+def _write(directory: RunDirectory, content: Mapping[str, Any], genesis: Genesis) -> None:
     document = {"sha256": _digest(content, genesis), "content": content}
     with directory.writing():
         write_private(directory.path / PREPROCESSING_FILE, json.dumps(document).encode())
