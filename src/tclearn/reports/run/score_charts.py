@@ -96,6 +96,10 @@ def gain_parts(run: RunResult) -> Iterator[Part]:
         hidden = (small_sites | {score.site for score in performance.scores}) - shown
         if sites := [row for row in gain.sites if row.site not in hidden and row.gain is not None]:
             yield _chart_gains(gain, sites)
+        # The totals of this table and of the test set differ by the sites that this one lacks.
+        whole, summed = performance.scores[0].row_count, gain.total.row_count
+        if whole is not None and summed is not None and 0 < whole - summed < ROWS_MIN:
+            hidden.add(None)
         yield tabulate_gain(gain, hidden)
 
 
@@ -183,8 +187,16 @@ def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:
 
     # A site's metrics follow from each other, so a site that covers another hides all of them.
     hidden_sites = _choose_hidden(site_counts, set())
+    # The table of gains has a second total, of the hospitals' sites alone.
+    in_gain = {row.site: site_counts[row.site] for row in _list_summed(run)}
+    hidden_sites = _choose_hidden(site_counts, _choose_hidden(in_gain, hidden_sites))
     hidden = {metric: _choose_hidden(rows, hidden_sites) for metric, rows in by_metric.items()}
     return [score for score in scores if score.site not in hidden[score.metric]]
+
+
+def _list_summed(run: RunResult) -> list[GainRow]:
+    """The sites that count in the total of the gains."""
+    return [row for row in (run.facts.gain.sites if run.facts.gain else ()) if row.gain is not None]
 
 
 def _choose_hidden(counts: Mapping[str | None, int], given: set[str | None]) -> set[str | None]:
