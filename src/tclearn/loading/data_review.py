@@ -23,10 +23,16 @@ from tclearn.fl.data.advice.questions import ask_for_patients
 from tclearn.fl.data.advice.spellings import warn_of_site_names
 from tclearn.fl.data.findings import REMARK, SITE_DIFFERENCES, Finding, Question, join_findings
 from tclearn.fl.data.walking import walk_folder
-from tclearn.fl.tasks import TASKS
+from tclearn.fl.tasks import CLASSIFICATION, TASKS
 from tclearn.formatting.shell import command_line
 
-from .data import account_for_rows, apply_task, read_data, remark_on_lost_categories
+from .data import (
+    account_for_rows,
+    apply_task,
+    read_data,
+    remark_on_lost_categories,
+    remark_on_rare_classes,
+)
 from .data_digest import describe_reading
 from .site_files import read_site_tables
 from .table_spec import as_scenario_keys, build_table_spec
@@ -92,6 +98,8 @@ def _review(scenario: Scenario) -> Iterator[str]:
     yield from join_findings(finding for finding in findings if not finding.is_minor)
     yield from account_for_rows(scenario, dataset)[1]
     yield from remark_on_lost_categories(scenario, dataset)
+    if scenario.task == CLASSIFICATION.name:
+        yield from remark_on_rare_classes(scenario, dataset)
 
 
 def list_patient_questions(data: DataSection) -> list[Finding]:

@@ -51,3 +51,13 @@ def test_a_given_set_may_lack_a_class_but_needs_two(tmp_path, given):
     with pytest.raises(tclearn.Error, match="only class '2'"):
         run(tmp_path, arrays([2]))
     assert sum("'1'" in text for text in run(tmp_path, arrays([0, 2])).facts.warnings) == 1
+
+
+def test_a_study_names_the_absent_classes_too(tmp_path, capfd):
+    labels = np.array([0, 2, 3] * 100 + [1, 4])
+    np.savez(tmp_path / "rows.npz", features=draw(labels), labels=labels)
+    scenario = {"hospitals": 2, "rounds": 1, "model": "logistic", "training": {"baselines": "none"}}
+    study = {"study": "rare", "question": {"kind": "mean", "of": "test_score"}, "replications": 2}
+    study["scenario"] = scenario | {"data": {"source": str(tmp_path / "rows.npz")}}
+    tclearn.study(study, tmp_path / "study", workers=1)
+    assert "the test set has no row of '1'" in capfd.readouterr().err
