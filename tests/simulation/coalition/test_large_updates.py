@@ -3,6 +3,7 @@
 import gc
 import hashlib
 from collections import Counter
+from itertools import count
 from types import SimpleNamespace
 
 import pytest
@@ -24,6 +25,7 @@ model: {kind: mlp, hidden: [600]}
 training: {scheme: fedavg, epochs: 1, baselines: none}
 """
 UPDATE_BYTES = 4 * (31 * 600 + 601 * 2)
+CRASH = "{kind: crash, hospital: 2, at: 150 ms, recover: 20 s}"
 
 
 @pytest.mark.parametrize("setting", ["seed=1", "combination={rules: [median]}", "selection={}"])
@@ -61,9 +63,21 @@ def test_a_run_holds_the_large_updates_of_one_round(tmp_path, monkeypatch, setti
     assert counts == [5, 5, 5]
 
 
-def test_a_hospital_that_lags_trains_a_freed_update_alike(tmp_path, monkeypatch):
-    crash = "faults=[{kind: crash, hospital: 4, at: 20 ms, recover: 3 s}]"
-    scenario = parse(LARGE, "large.yaml", overrides=[crash, "training.pipeline=true"])
-    expected = run(scenario, tmp_path / "cached").facts
+@pytest.mark.parametrize(
+    "settings",
+    [
+        [f"faults=[{CRASH}]"],
+        [f"faults=[{CRASH}]", "training.pipeline=true"],
+        [f"faults=[{CRASH}]", "withdraw=[{patients: 5 %, from_round: 2}]"],
+        [f"faults=[{CRASH}, {{kind: poison, hospital: 2, attack: a-little}}]"],
+    ],
+)
+def test_a_hospital_that_recovers_late_keeps_the_update_that_it_signed(
+    tmp_path, monkeypatch, settings
+):
+    """Training on a GPU may give other bits each time, and two updates would be equivocation."""
+    calls, learn = count(1), batch_training.learn
+    monkeypatch.setattr(batch_training, "learn", lambda *given: learn(*given) + 1e-6 * next(calls))
     monkeypatch.setattr(batch_training, "_DECIDED_BYTES_MAX", 0)
-    assert run(scenario, tmp_path / "freed").facts.trace_digest == expected.trace_digest
+    overrides = ["model.hidden=[40]", "training.batch_size=64", *settings]
+    assert run(parse(LARGE, "large.yaml", overrides=overrides), tmp_path).status == "finished"

@@ -58,7 +58,7 @@ class OwnTraining:
 
     def follow(self, before: ChainState, core: Core, after: ChainState) -> None:
         """Carry the client momentum, or the state of a custom loop, over a block."""
-        self._batch.states.follow(self._instance, before, core, after)
+        self._batch.follow(self._instance, before, core, after)
 
     # As an attacker
 
