@@ -94,10 +94,12 @@ def apply_declarations(spec: TableSpec, batch: Iterable[Declared]) -> TableSpec:
         match declaration.key:
             case "test":
                 spec = replace(_without_rules(spec, name), test={name: declaration.values})
-            case "columns.drop" if name not in spec.drop:
+            case "columns.drop":
                 where = {key: codes for key, codes in spec.missing_where.items() if key != name}
                 spec = replace(
-                    _without_rules(spec, name), drop=(*spec.drop, name), missing_where=where
+                    _without_rules(spec, name),
+                    drop=(*_without(spec.drop, name), name),
+                    missing_where=where,
                 )
             case "columns.any_case":
                 spec = replace(spec, any_case=(*spec.any_case, name))
