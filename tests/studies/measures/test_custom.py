@@ -180,6 +180,22 @@ def test_a_measure_sees_the_round_that_has_just_ended(run, fidelity):
     assert curves["weight_of_3"].tolist() == pytest.approx([1 / 3] * 3)
 
 
+def test_a_model_in_the_file_of_the_measure_can_still_be_pickled(run):
+    code = """
+import pickle, torch
+
+class Model(torch.nn.Linear):
+    def __init__(self, inputs, classes):
+        super().__init__(inputs, classes)
+
+def train(model, round):
+    pickle.dumps(model)
+    model.bias.data += 1
+"""
+    results = run(code + ACCURACY, "model={kind: module, file: mine.py}", "training.loop=mine.py")
+    assert results.replications["accepted"].tolist() == [3]
+
+
 def test_the_scores_of_sites_are_the_built_in_ones_and_share_a_chart(run):
     code = (ROOT / "examples" / "personalised.py").read_text("utf-8")
     settings = "hospitals=by-site", "data=low-dose", "question.of=accuracy.north"

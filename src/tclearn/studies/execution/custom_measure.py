@@ -5,6 +5,7 @@ it, and the global generators and torch's settings are restored after each call.
 """
 
 import re
+import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -138,8 +139,11 @@ class CustomMeasure:
     @contextmanager
     def _isolated(self, number: int) -> Iterator[None]:
         seed = stream_seed(self._scenario.seed, "measure", number)
+        # pickle finds the classes of a model by their module's name, which this copy would take.
+        modules = sys.modules.copy()
         with seeded(seed), settings_restored():
             yield
+        sys.modules.update(modules)
 
     def _call(self, block: BlockView) -> dict[str, float | None]:
         function = self._function
