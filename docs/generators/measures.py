@@ -16,8 +16,8 @@ are available depends on the study's fidelity, that is, on how much of a run it 
 
 A metric is either a status or a number. A status is `held`, `violated` or `undecided`, and a \
 study reports the share of runs in which it held. A number is left empty if a run has nothing to \
-measure. Only gains can be negative, and costs are totals over all hospitals unless stated \
-otherwise.
+measure. Only gains and an R² can be negative, and costs are totals over all hospitals unless \
+stated otherwise.
 
 Printed tables show scores and shares in percent, gains in percentage points, times in ms, and \
 data in MB. The stored units are given below.

@@ -54,7 +54,9 @@ def find_typical(scene: AttackerKnowledge) -> torch.Tensor:
 def erase_weights(scene: AttackerKnowledge) -> torch.Tensor:
     """The update that sets every weight to zero, and every bias just below it.
 
-    If the colluders know only the updates, return a typical one.
+    A mean would dilute that update, so the colluders then enlarge it and cancel the others, if the
+    defences let them (model replacement: Bagdasaryan et al., 2020). If they know only the updates,
+    return a typical one.
     """
     typical = find_typical(scene)
     landscape = scene.landscape
@@ -65,7 +67,24 @@ def erase_weights(scene: AttackerKnowledge) -> torch.Tensor:
         for name, shape in shapes(landscape.spec).items()
     }
     # Running statistics have a step limit of their own, and matter no more without weights.
-    return torch.where(statistics_mask(landscape.spec), typical, flatten(wanted) - landscape.base)
+    is_statistic = statistics_mask(landscape.spec)
+    step = flatten(wanted) - landscape.base
+    alone = torch.where(is_statistic, typical, step)
+    if len(scene.honest) == 0:
+        return alone
+
+    def measure_miss(update: torch.Tensor) -> float:
+        return float((landscape.step_of(update) - step)[~is_statistic].norm())
+
+    # Under a mean, the step is that of the others plus the colluders' share of their update.
+    of_others = landscape.step_of(torch.zeros_like(alone))
+    share = (landscape.step_of(alone) - of_others)[~is_statistic].norm() / step[
+        ~is_statistic
+    ].norm()
+    if not share > 0:
+        return alone
+    enlarged = torch.where(is_statistic, typical, (step - of_others) / share)
+    return enlarged if measure_miss(enlarged) < measure_miss(alone) / 2 else alone
 
 
 def replace_part(honest: torch.Tensor, poisoned: torch.Tensor, part: Part) -> torch.Tensor:

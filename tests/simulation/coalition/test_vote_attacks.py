@@ -125,6 +125,13 @@ def test_erasing_one_layer_ruins_a_network_that_is_too_large_to_erase_whole(tmp_
     assert layer < 110_000 < 500_000 < whole
 
 
+def test_one_eraser_replaces_the_mean_of_all_updates(tmp_path):
+    settings = set_digits(tmp_path), "model=mlp", "training.scheme=fedavg", "rounds=3"
+    outcome = learned(*settings, poison("hospital: 4, attack: erase, until_round: 1"))
+    assert outcome.accepted_count == 3
+    assert outcome.on_test.coalition < 110_000
+
+
 def test_a_goal_needs_turns():
     with pytest.raises(ScenarioError, match="'harm' needs sequential training"):
         seven("training.scheme=fedavg", poison("hospital: 1, attack: within, goal: harm"))
