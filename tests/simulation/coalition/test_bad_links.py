@@ -2,7 +2,9 @@
 
 import pytest
 
+from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.wire.messages import MissedAnswer
+from tclearn.studies.execution.replication import full_outcome
 from tests.support.engine import run
 
 pytestmark = pytest.mark.slow
@@ -105,17 +107,21 @@ def test_lost_requests_are_not_taken_for_a_halt(tmp_path):
     assert run(tmp_path, **keys).verdicts["termination"] == "held"
 
 
-def test_an_applicant_asks_again_as_soon_as_a_slow_download_ends(tmp_path):
+def test_an_applicant_asks_again_as_soon_as_a_slow_download_ends():
     """One link carries blocks hardly faster than the chain grows, so any pause leaves it behind."""
-    played = run(
-        tmp_path,
-        protocol="pbft",
-        rounds=7,
-        model={"kind": "mlp", "hidden": [256, 256]},
-        training={"baselines": "none"},
-        validation={"epsilon_global": "30 %", "epsilon_local": "60 %"},
-        signature="ML-DSA-44",
-        network={"tcp": True, "bandwidth": "1 Mbit/s"},
-        notices=[{"kind": "join", "hospital": LATE, "from_round": 6}],
+    scenario = parse(
+        """
+        scenario: slow-join
+        seed: 17001
+        model: {kind: mlp, hidden: [256, 256]}
+        training: {baselines: none}
+        protocol: pbft
+        validation: {epsilon_global: 30 %, epsilon_local: 60 %}
+        hospitals: 4
+        rounds: 7
+        network: {bandwidth: 1 Mbit/s}
+        notices: [{kind: join, hospital: 4, from_round: 6}]
+        """,
+        "slow-join.yaml",
     )
-    assert played.verdicts["requests"] == "held"
+    assert full_outcome(scenario).findings["requests"].status == "held"

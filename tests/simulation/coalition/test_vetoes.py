@@ -50,3 +50,10 @@ def test_the_audit_blames_the_rejecting_hospitals_and_not_the_summary(tmp_path):
     tclearn("run", "quickstart", *settings, "--out", tmp_path / "run")
     report = audit_run(tmp_path / "run")
     assert {each.code for each in report.findings} == {"FALSE_VERDICT"}
+
+
+def test_vetoes_beside_random_lies_prove_no_halt():
+    vetoes = "{kind: bias, hospital: [4, 5], verdict: reject}"
+    lies = "{kind: mutate, hospital: 5, probability: 1 %}"
+    outcome = full_outcome(load("quickstart", [*SMALL, f"faults=[{vetoes}, {lies}]"]))
+    assert (outcome.ending, outcome.findings["termination"].status) == ("stalled", "undecided")

@@ -13,7 +13,9 @@ from tclearn.config.faults import (
     Equivocate,
     Fault,
     Firewall,
+    Mutate,
     Partition,
+    PluginLie,
     Split,
     Twin,
     hospital_of,
@@ -42,6 +44,11 @@ def tampers(fault: Fault) -> bool:
 def obstructs(fault: Fault) -> bool:
     """Whether a fault lies in a way that can keep a sound proposal from being accepted."""
     return tampers(fault) or (isinstance(fault, Bias) and fault.verdict == "reject")
+
+
+def may_vary(faults: Iterable[Fault]) -> bool:
+    """Whether random lies or a user's code may answer the next attempt differently."""
+    return any(isinstance(fault, Mutate | PluginLie) for fault in faults)
 
 
 def collect_hospitals(faults: Iterable[Fault]) -> frozenset[NodeId]:

@@ -82,7 +82,7 @@ class Checker:
         """By slot, the view or ballot of its first decision, counted from 1. A slot is missing if
         no honest instance had committed its value."""
         self.is_out_of_slots = False
-        """Whether a host gave up because too many slots timed out. That proves no halt."""
+        """Whether a host gave up after slots that chance may have lost, which proves no halt."""
         self._corrupted_slots: dict[str, list[_SlotRange]] = {}
         """By instance, the slots in which an adversary controlled it, in order."""
         self._waiting = set(required)

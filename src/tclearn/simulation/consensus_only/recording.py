@@ -22,6 +22,7 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
+from ..adversaries.reach import may_vary
 from ..engine.findings import LATE_SLOTS_MAX, VETOES_PER_FOUNDER
 from ..engine.payload import AwaitVerdict, Cost, Effects, Finished, HostMessage, SlotOpened
 from .payload import TrialContext, TrialPayload
@@ -58,6 +59,7 @@ class RecordingPayload(TrialPayload):
         veto_count = sum(map(self._has_rejection, counted))
         limit = VETOES_PER_FOUNDER * len(trial.hospitals)
         if veto_count >= limit:
+            self._shared.checker.is_out_of_slots |= may_vary(trial.faults)
             return False
         if len(counted) - veto_count >= limit + LATE_SLOTS_MAX:
             self._shared.checker.is_out_of_slots = True
