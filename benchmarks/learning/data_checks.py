@@ -135,7 +135,9 @@ def plant(
     if isinstance(table.outcome, str):
         classes = whole[table.outcome].astype("category").cat.codes
         for share in defects.noise:
-            leak = classes.mask(rng.random(count) < share, rng.integers(2, size=count))
+            leak = classes.mask(
+                rng.random(count) < share, pd.Series(rng.integers(2, size=count), whole.index)
+            )
             yield f"a leak with {share:.0%} of noise", "extra", leak
     if table.leak and not variant:
         yield "a real leak", table.leak, whole[table.leak]

@@ -109,6 +109,15 @@ def test_a_copy_with_consent_leaves_out_no_closed_hospital(clinic, tmp_path):
         api.share(clinic / "run", tmp_path / "copy", consent=True)
 
 
+def test_a_copy_with_consent_leaves_out_no_list_behind_a_broken_link(clinic, tmp_path):
+    run = shutil.copytree(clinic / "run", tmp_path / "run")
+    file = min(run.glob("hospitals/*/records.json"))
+    file.unlink()
+    file.symlink_to("unmounted")
+    with pytest.raises(StoreError, match=file.parent.name):
+        api.share(run, tmp_path / "copy", consent=True)
+
+
 def find_features(value):
     if isinstance(value, dict):
         if "features" in value and "columns" in value:
