@@ -136,7 +136,7 @@ def test_an_applicant_that_never_joined_is_not_missed_by_the_simulation(tmp_path
 
 
 @pytest.mark.parametrize(
-    ("level", "tolerance"), [("L4", "1%"), ("L5", "1"), ("L5", "-1%"), ("L5", "small")]
+    ("level", "tolerance"), [("L3", "1%"), ("L5", "1"), ("L5", "-1%"), ("L5", "small")]
 )
 def test_a_tolerance_that_means_nothing_is_refused(tmp_path, level, tolerance):
     done = tclearn("audit", tmp_path, "--level", level, f"--tolerance={tolerance}")
