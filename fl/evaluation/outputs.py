@@ -89,7 +89,7 @@ def predict(
         shares = iter([spec.cache.outputs.get_or_compute(key, lambda: torch.cat([*shares]))])
         if spec.evaluation_batch is None and len(spec.output_shape) == 1:
             size = len(samples)
-    parts = (part for share in shares for part in share.split(size))
+    parts = (part for share in shares for part in torch.split(share, size))
     for start, outputs in zip(range(0, len(samples), size), parts, strict=True):
         # A copy, because a custom task may work in place.
         yield outputs.clone(), torch.tensor(samples.truth[start : start + size])

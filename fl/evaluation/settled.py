@@ -3,8 +3,9 @@
 A GPU may round differently the next time, while hospitals sign such results and must agree on them.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from functools import partial
+from typing import cast
 
 from ..data import Samples
 from ..kept_work import Entry, Form, current_store, name_samples
@@ -28,7 +29,8 @@ class Settled[Result]:
         model = name_weights(weights)
         self._scores = spec.cache.scores
         # A result from before the run began to keep its work would be missing at a resumption.
-        self._key = question, model, name_set(spec, samples), current_store()
+        store = cast("Hashable", current_store())
+        self._key = question, model, name_set(spec, samples), store
         self._open = partial(Entry, form, lambda: [*question, model, name_samples(samples)])
         self._entry = None if self._key in self._scores else self._open()
 

@@ -55,11 +55,13 @@ def read_batches(
             yield _take(samples, rows[start : start + batch_size], CPU)
     elif (resident := _find_resident(samples, device)) is not None:
         features, truth = resident
-        for batch in torch.from_numpy(rows).to(device).split(batch_size):
+        for batch in torch.split(torch.from_numpy(rows).to(device), batch_size):
             yield features[batch], truth[batch]
     else:
         for features, truth in _transfer(samples, rows, batch_size, device):
-            yield from zip(features.split(batch_size), truth.split(batch_size), strict=True)
+            yield from zip(
+                torch.split(features, batch_size), torch.split(truth, batch_size), strict=True
+            )
 
 
 def _find_resident(samples: Samples, device: str) -> Batch | None:
@@ -101,4 +103,5 @@ def _take(samples: Samples, rows: NDArray[np.int64], device: str) -> Batch:
 
 def count_row_bytes(samples: Samples) -> int:
     """The size of one row's features and truth."""
-    return samples.features.dtype.itemsize * samples.features.shape[1] + samples.truth[:1].nbytes
+    feature_bytes: int = samples.features.dtype.itemsize * samples.features.shape[1]
+    return feature_bytes + samples.truth[:1].nbytes

@@ -12,7 +12,7 @@ from tclearn.crypto.digest import Digest
 _REMEMBERED_BYTES_MIN: Final = 2**14
 """A smaller tensor is hashed as quickly as its digest is looked up."""
 
-_DIGESTS: Final = WeakIdKeyDictionary()  # type: ignore[no-untyped-call]  # torch's
+_DIGESTS: Final = WeakIdKeyDictionary()
 """By large tensor, torch's count of its changes and its digest. All hospitals name one model."""
 
 
