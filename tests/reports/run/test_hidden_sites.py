@@ -44,6 +44,7 @@ def test_the_total_less_the_shown_sites_leaves_no_row_or_enough_rows(seed):
     [
         ({"tiny": 3, "outside": 12}, ["all sites", "north"]),
         ({"tiny": 9, "outside": 3}, ["north", "south"]),
+        ({"tiny": 9, "outside": 3, "far": 25}, ["north", "south"]),
     ],
 )
 def test_the_total_of_the_gains_reveals_no_small_site(tmp_path, test_rows, shown):

@@ -96,9 +96,16 @@ def gain_parts(run: RunResult) -> Iterator[Part]:
         hidden = (small_sites | {score.site for score in performance.scores}) - shown
         if sites := [row for row in gain.sites if row.site not in hidden and row.gain is not None]:
             yield _chart_gains(gain, sites)
-        # The totals of this table and of the test set differ by the sites that this one lacks.
+        # The totals of this table and of the test set differ by the sites that this one lacks,
+        # and those whose scores are shown can be subtracted.
         whole, summed = performance.scores[0].row_count, gain.total.row_count
-        if whole is not None and summed is not None and 0 < whole - summed < ROWS_MIN:
+        outside = shown - {None, *(row.site for row in _list_summed(run))}
+        known = sum(
+            score.row_count or 0
+            for score in performance.scores
+            if score.metric == performance.scores[0].metric and score.site in outside
+        )
+        if whole is not None and summed is not None and 0 < whole - summed - known < ROWS_MIN:
             hidden.add(None)
         yield tabulate_gain(gain, hidden)
 

@@ -185,6 +185,7 @@ def tabulate_gain(gain: Gain, hidden_sites: Container[str | None] = ()) -> Table
     # Earlier releases stored no negative R², so two poor models would seem to be equally good.
     is_clipped = gain.metric == "r2" and any(row.scores.get("coalition") == 0 for row in gain.sites)
     unit = "% (0 if negative)" if is_clipped else "%"
+    weighting = "" if None in hidden_sites else "The first row weights the sites by their rows. "
     return Table(
         ("site", "rows", *_HEADINGS.values(), "gain (95 % CI)"),
         rows,
@@ -192,7 +193,7 @@ def tabulate_gain(gain: Gain, hidden_sites: Container[str | None] = ()) -> Table
         shortens_names=True,
         title=f"Who gains: {name_metric(gain.metric)} in {unit}, on each site's own test patients",
         about=f"The gain is the coalition's lead over {describe_rival(gain)}. "
-        "The first row weights the sites by their rows. 'with G' also trains on the shared set, "
+        f"{weighting}'with G' also trains on the shared set, "
         "and 'constant' always gives the same answer.",
     )
 
