@@ -8,7 +8,7 @@ seed: 1
 rounds: 2
 hospitals: 3
 
-data: notes.npz
+data: {source: notes.npz, label: {positive: urgent}}
 model: minilm.py
 
 training:

@@ -276,10 +276,11 @@ def test_groups_takes_its_argument_by_name():
 @pytest.mark.parametrize("positive", [True, False])
 @pytest.mark.parametrize("is_setting", [True, False])
 def test_a_boolean_names_the_positive_class_of_a_frame(positive, is_setting):
-    frame = pd.DataFrame({"age": np.arange(200.0), "ill": np.arange(200) % 3 == 0})
+    frame = pd.DataFrame({"age": np.arange(200.0) % 50, "ill": np.arange(200) % 3 == 0})
     label = {"column": "ill", "positive": positive}
     scenario = SMALL if is_setting else {**SMALL, "data": {"label": label}}
-    run = tclearn.run(scenario, data=frame, settings={"data.label": label} if is_setting else ())
+    settings = {"data.label": label} if is_setting else ()
+    run = tclearn.run(scenario, data=frame, patient="each-row", settings=settings)
     assert run.model().classes[1] == str(int(positive))
 
 

@@ -256,7 +256,13 @@ def test_runs_of_one_name_are_told_apart_by_their_paths(
 def test_a_table_is_the_same_setting_in_two_runs_until_it_changes(tmp_path):
     table = tmp_path / "ward.csv"
     rows = [f"{row % 37},{int(row % 37 > 18)},{row % 11}\n" for row in range(300)]
-    settings = f"data.source={table}", "data.label=ill", "hospitals=2", *BRIEF
+    settings = (
+        f"data.source={table}",
+        "data.label=ill",
+        "data.patient=each-row",
+        "hospitals=2",
+        *BRIEF,
+    )
     runs = []
     for name, row_count in (("first", 300), ("again", 300), ("shorter", 280)):
         table.write_text("x,ill,z\n" + "".join(rows[:row_count]), "utf-8")

@@ -42,7 +42,8 @@ model: {kind: mlp, hidden: [64]}
 training: {baselines: none}
 data:
   source: clinic.csv
-  label: outcome
+  label: {column: outcome, positive: well}
+  confirmed: [chol]
   patient: each-row
   missing: {values: [""], where: {chol: 0}}
   columns: {categories: [ward, stage]}

@@ -141,7 +141,11 @@ def make_run(folder, **changes):
     table = pd.DataFrame(rng.normal(size=(500, len(COLUMNS))).round(3), columns=COLUMNS)
     table["y"] = np.where(table.a + table.b + rng.normal(size=500) / 2 > 0, "ill", "well")
     table.to_csv(folder / "table.csv", index=False)
-    data = {"source": str(folder / "table.csv"), "label": "y", "patient": "each-row"}
+    data = {
+        "source": str(folder / "table.csv"),
+        "label": {"column": "y", "positive": "well"},
+        "patient": "each-row",
+    }
     return api.run({**SCENARIO, "data": data, **changes}, folder / "run", workers=1)
 
 

@@ -256,7 +256,7 @@ def test_a_check_and_a_run_with_long_site_names_fit_80_columns(tmp_path):
         for ill in (0, 0, 0, 1) * 40
     ]
     (tmp_path / "a.csv").write_text("\n".join(["clinic,marker,outcome", *rows]))
-    roles = "--set=data.label=outcome", "--set=data.site=clinic"
+    roles = "--set=data.label=outcome", "--set=data.site=clinic", "--set=data.patient=each-row"
     checked = tclearn("data", "check", "a.csv", *roles, cwd=tmp_path, variables=SCREEN).stdout
     (tmp_path / "a.yaml").write_text(checked[checked.index("\nscenario:") :])
     text = tclearn(

@@ -92,6 +92,7 @@ def test_each_site_has_the_scores_of_its_own_model_on_its_own_patients(tmp_path)
         tmp_path,
         "hospitals=by-site",
         f"data={{source: '{tmp_path / 't.csv'}', label: ill, site: site, test: {{part: test}}}}",
+        "data.patient=each-row",
         "training={scheme: fedavg, steps: 20, learning_rate: 0.5, baselines: all}",
         "sweep={combination: {plain: {}, median: {combination.rules: [median]}}}",
     )

@@ -168,7 +168,11 @@ def check_own_task(code, settings, workers, monkeypatch, folder):
     (folder / "task.py").write_text(code)
     rows = "".join(f"{row % 7},{row % 11},{row % 7 * 5}\n" for row in range(300))
     (folder / "table.csv").write_text(f"a,b,y\n{rows}")
-    keys = {"rounds": 1, "task": "task.py", "data": {"source": "table.csv", "targets": ["y"]}}
+    keys = {
+        "rounds": 1,
+        "task": "task.py",
+        "data": {"source": "table.csv", "targets": ["y"], "patient": "each-row"},
+    }
     (folder / "own.yaml").write_text(json.dumps(SMALL | keys | settings))
     with allowed():
         check_same(load(folder / "own.yaml"), workers, monkeypatch)

@@ -46,6 +46,7 @@ def whole(tmp_path_factory):
         "data": {
             "source": folder / "a.csv",
             "label": "ill",
+            "patient": "each-row",
             "site": "site",
             "test": {"fold": "test"},
         },

@@ -79,7 +79,7 @@ KINDS = {
         *("hospitals=5", "rounds=4", "withdraw=[{patients: 5 %, from_round: 2}]"),
         f"notices=[{JOIN}, {LEAVE}]",
     ],
-    "own data": ["data={source: table.csv, label: y}", "privacy={epsilon: 3}"],
+    "own data": ["data={source: table.csv, label: y, patient: each-row}", "privacy={epsilon: 3}"],
     "random secrets": [PROOF, "rounds=2", "secrets=random", "privacy={epsilon: 3}"],
 }
 KILL_COUNT = 25 if CAMPAIGN else 1

@@ -25,6 +25,7 @@ BASE = {
     "model": {"kind": "logistic"},
     "training": {"scheme": "fedavg", "epochs": 5, "learning_rate": 0.2},
 }
+STATE = {"column": "state", "positive": "well"}
 OUTCOMES = ["state", "weight", "time", "event"]
 OWN_MODEL = """
 from torch import nn
@@ -59,7 +60,7 @@ def frame(tmp_path, monkeypatch):
 def scenario(used, **outcome):
     drop = [each for each in OUTCOMES if each not in used]
     data = {"source": "clinic.csv", "site": "site", "test": {"fold": "test"}, **outcome}
-    return BASE | {"data": data | {"columns": {"drop": drop}}}
+    return BASE | {"data": data | {"patient": "each-row", "columns": {"drop": drop}}}
 
 
 def test_a_classifier_is_scored_by_site_as_scikit_learn_scores_its_predictions(frame):
@@ -128,7 +129,7 @@ def test_the_file_of_scores_has_the_fractions_of_the_data_frame():
 def test_a_heavier_class_is_predicted_more_often():
     def sensitivity(weights):
         training = BASE["training"] | {"class_weights": weights, "baselines": "none"}
-        keys = scenario(["state"], label="state") | {"training": training}
+        keys = scenario(["state"], label=STATE) | {"training": training}
         scores = tclearn.run(keys | {"validation": {"score": "auroc"}}).test_scores
         return scores.set_index(["site", "metric"]).coalition_score_fraction["", "sensitivity"]
 
@@ -138,7 +139,7 @@ def test_a_heavier_class_is_predicted_more_often():
 
 
 def test_results_repeat_with_cached_baselines_and_stay_out_of_a_shared_copy():
-    Path("clinic.yaml").write_text(json.dumps(scenario(["state"], label="state")))
+    Path("clinic.yaml").write_text(json.dumps(scenario(["state"], label=STATE)))
     first = json.loads(called("run", "clinic.yaml", "--out", "a", "--json")[1])
     assert "by site" in called("run", "clinic.yaml", "--out", "b", "--verbose")[1]
     assert first["performance"] == tclearn.load_run("b").summary["performance"]
@@ -221,7 +222,7 @@ def test_masks_are_listed_by_their_dice():
 
 def test_an_own_model_opens_with_the_permission_of_its_run_or_a_new_one():
     Path("net.py").write_text(OWN_MODEL)
-    own = scenario(["state"], label="state") | {"model": {"kind": "module", "file": "net.py"}}
+    own = scenario(["state"], label=STATE) | {"model": {"kind": "module", "file": "net.py"}}
     assert tclearn.run(own, "run", allow_code=True).model().classes == ("ill", "well")
     with pytest.raises(tclearn.ScenarioError, match=r"model\(allow_code=True\)"):
         tclearn.load_run("run").model()
@@ -236,7 +237,7 @@ def test_every_model_passes_over_t_once(monkeypatch):
         return in_batches(spec, samples)
 
     monkeypatch.setattr(scoring, "in_batches", counting)
-    run = tclearn.run(scenario(["state"], label="state") | {"seed": 977}, "run")
+    run = tclearn.run(scenario(["state"], label=STATE) | {"seed": 977}, "run")
     model_count = 1 + 2 + 3 + 3  # the coalition's; G alone and pooled; each site without and with G
     model_count += 2  # the first model and a constant, with which the warnings compare
     assert passes.count(len(run.predictions)) == model_count

@@ -23,7 +23,7 @@ def table(tmp_path_factory):
         lines.append(f"{a:.4f},{b:.4f},{'test' if row < 200 else 'train'},{row % 2}")
     path = tmp_path_factory.mktemp("fold") / "table.csv"
     path.write_text("\n".join(lines), encoding="utf-8")
-    return {"source": str(path), "label": "outcome"}
+    return {"source": str(path), "label": "outcome", "patient": "each-row"}
 
 
 def train(data, seeds=3):

@@ -19,7 +19,7 @@ def split_table(folder, values, names, scale):
     header = ",".join([*names, "outcome"])
     rows = np.column_stack((values, LABELS))
     np.savetxt(folder / "table.csv", rows, "%g", ",", header=header, comments="")
-    data = f"{{source: table.csv, label: outcome, prepare: {{scale: {scale}}}}}"
+    data = f"{{source: table.csv, label: outcome, patient: each-row, prepare: {{scale: {scale}}}}}"
     return split_cohort(parse(f"{{scenario: a, hospitals: 4, data: {data}}}", "a", folder))
 
 

@@ -34,7 +34,9 @@ class Trial(NamedTuple):
 def learn(image_set: ImageSet, folder: Path, settings=()) -> Trial:
     """Train the generated scenario without the ledger, and let it predict from the fresh files."""
     save(image_set.pictures, folder / "scans")
-    text = check_with_roles(str(folder / "scans")).first_scenario
+    classes = {path.name for path in (folder / "scans").glob("*/*")}
+    positive = ["data.label.positive=cyst"] * (classes == {"normal", "cyst"})
+    text = check_with_roles(str(folder / "scans"), positive).first_scenario
     scenario = parse(text, "starter", overrides=["signature=Ed25519", *settings])
     coalition = bootstrap(scenario)
     files = [file for _, file in models_by_round(scenario, coalition)]
