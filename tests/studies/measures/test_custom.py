@@ -191,8 +191,11 @@ class Model(torch.nn.Linear):
 def train(model, round):
     pickle.dumps(model)
     model.bias.data += 1
+
+def measure(round):
+    return {"accuracy": len(pickle.dumps(measure))}
 """
-    results = run(code + ACCURACY, "model={kind: module, file: mine.py}", "training.loop=mine.py")
+    results = run(code, "model={kind: module, file: mine.py}", "training.loop=mine.py")
     assert results.replications["accepted"].tolist() == [3]
 
 

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from math import inf, isfinite
+from types import ModuleType
 from typing import Any, Final
 
 import numpy as np
@@ -97,6 +98,8 @@ class CustomMeasure:
             PluginError: The file fails, or has no such function.
         """
         self._scenario, self._coalition = scenario, coalition
+        self._modules: dict[str, ModuleType] = {}
+        """The modules of this copy whose names belong to another copy between the calls."""
         with self._isolated(0):
             self._function = load_plugin(reference, "measure", repeatable=False, fresh=True)
         self._site_of = {
@@ -139,11 +142,16 @@ class CustomMeasure:
     @contextmanager
     def _isolated(self, number: int) -> Iterator[None]:
         seed = stream_seed(self._scenario.seed, "measure", number)
-        # pickle finds the classes of a model by their module's name, which this copy would take.
-        modules = sys.modules.copy()
+        # pickle finds classes by their module's name, which all copies of a file share.
+        others = sys.modules.copy()
+        sys.modules.update(self._modules)
         with seeded(seed), settings_restored():
             yield
-        sys.modules.update(modules)
+        loaded = sys.modules.copy()
+        self._modules = {
+            name: own for name, own in loaded.items() if others.get(name, own) is not own
+        }
+        sys.modules.update(others)
 
     def _call(self, block: BlockView) -> dict[str, float | None]:
         function = self._function
