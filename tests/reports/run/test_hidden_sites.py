@@ -56,12 +56,7 @@ def test_the_total_of_the_gains_reveals_no_small_site(tmp_path, test_rows, shown
     frame["age"] = np.random.default_rng(0).normal(size=len(frame)).round(3)
     frame["ill"] = np.arange(len(frame)) % 2
     frame.to_csv(tmp_path / "rows.csv", index=False)
-    data = {
-        "source": str(tmp_path / "rows.csv"),
-        "label": "ill",
-        "site": "site",
-        "patient": "each-row",
-    }
+    data = {"source": str(tmp_path / "rows.csv"), "label": "ill", "site": "site"}
     data |= {"patient": "each-row", "test": {"fold": "test"}}
     scenario = {"hospitals": "by-site", "rounds": 1, "model": "logistic", "signature": "Ed25519"}
     *_, table = gain_parts(tclearn.run(scenario | {"data": data}, tmp_path / "run", workers=1))
