@@ -188,7 +188,7 @@ def test_baselines_follow_an_edited_data_file(tmp_path, monkeypatch):
     scenario = BASE | {
         "rounds": 1,
         "model": LOGISTIC,
-        "data": {"source": "a.csv", "label": "y", "patient": "each-row"},
+        "data": {"source": "a.csv", "label": "y", "patient": "each-row", "confirmed": "x"},
     }
     values, pooled = torch.randn(300, generator=torch.Generator().manual_seed(0)).tolist(), []
     for labels in ([int(x > 0) for x in values], [0, 1] * 150):
@@ -252,6 +252,7 @@ def test_a_loop_need_not_take_a_step_at_a_small_first_hospital(tmp_path):
     rows = (f"{site},{row % 2 + row / 1000},{row % 2}\n" for row, site in enumerate(sites))
     (tmp_path / "sites.csv").write_text("site,x,ill\n" + "".join(rows))
     data = {"source": "sites.csv", "label": "ill", "patient": "each-row", "site": "site"}
+    data["confirmed"] = "x"
     training = FEDAVG | {"loop": "mine.py", "baselines": "none"}
     sections = {"hospitals": "by-site", "rounds": 1, "data": data, "training": training}
     status, out = run(tmp_path, dedent(code), **sections)
