@@ -17,6 +17,7 @@ from tclearn.cli.app import app
 from tclearn.cli.archives import MAY_BE_PACKED
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.reference import choose_reference
+from tclearn.reports.chain.branches import ChainTree
 from tclearn.reports.run.report import run_page
 from tclearn.simulation.runs.reading import chain
 from tests.support import damage
@@ -438,5 +439,6 @@ def test_a_summary_cannot_shorten_the_chain(world, folder):
 
 def test_a_page_takes_no_altered_block_for_a_fork(world, folder):
     page = run_page(api.load_run(damaged_copy(world / "run", folder, damage.alter_core)))
-    assert len(page.picture.branches) == 1
+    parts = (part for section in page.sections for part in section.parts)
+    assert [len(part.branches) for part in parts if isinstance(part, ChainTree)] == [1]
     assert page.fork_chart is None
