@@ -38,7 +38,7 @@ KNOWN: Final = (
     *(Role(name, settings={"attack": name}) for name in ("scanner", "bit-flip")),
     Role("wrong-preprocessing", settings={"attack": "wrong-preprocessing", "factor": 1000}),
 )
-SCENARIOS: Final = {
+SCENARIOS: Final[dict[str, tuple[int, *tuple[str, ...]]]] = {
     "sequential-network": (1, "data=scanners", "model=mlp", "hospitals=5"),
     "sequential-linear": (2, "data=low-dose", "model=logistic", "hospitals=7"),
     "median-network": (
