@@ -235,7 +235,7 @@ def test_a_public_site_that_lacks_a_class_is_named_as_the_obstacle(source):
     write(source, LARGE | {"registry": 1})
     check = check_sites(source, ["data.global={site: registry}"])
     assert check.first_scenario == ""
-    assert "given for G have none of the class '1'" in check.obstacle
+    assert "given for G all have the class '0'" in check.obstacle
 
 
 def test_beside_a_public_site_the_validation_images_of_hospitals_stay_private():
