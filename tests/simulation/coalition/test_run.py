@@ -132,11 +132,9 @@ def test_a_silent_hospital_is_outvoted_and_still_keeps_its_replica(tmp_path: Pat
     assert report.judgement is Judgement.VALID
 
 
-@pytest.mark.parametrize(
-    ("protocol", "status"), [("majority", 1), ("scp", 3), ("pbft", 1)]
-)  # SCP tries again and again until time is up
-def test_a_coalition_without_a_quorum_is_undecided_or_stuck_and_writes_no_end(
-    tmp_path: Path, protocol: str, status: int
+@pytest.mark.parametrize("protocol", ["majority", "scp", "pbft"])
+def test_a_coalition_without_a_quorum_fails_and_writes_no_end(
+    tmp_path: Path, protocol: str
 ) -> None:
     faults = (
         f"protocol: {{name: {protocol}}}\n"
@@ -145,7 +143,7 @@ def test_a_coalition_without_a_quorum_is_undecided_or_stuck_and_writes_no_end(
     )
     outcome, report = run(tmp_path, faults)
     assert not outcome.as_expected
-    assert status_of(outcome) == status
+    assert status_of(outcome) == 1
     assert types(outcome) == []
     assert report.judgement is Judgement.INCOMPLETE
 

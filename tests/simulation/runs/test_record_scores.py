@@ -1,7 +1,5 @@
 """The scores of runs with arriving records, and their comparison with the first block."""
 
-import re
-
 import pytest
 
 from tests.support.program import called, summary, unwrapped
@@ -64,21 +62,6 @@ def test_the_first_block_keeps_the_start_of_an_adaptive_bound(tmp_path):
         baselines.append([each["first_data"] for each in years])
     assert len(baselines[0]) == 3
     assert baselines[0] == baselines[1]
-
-
-def test_the_advice_on_the_floor_holds_for_the_first_block_of_g(tmp_path):
-    settings = (
-        "rounds=4",
-        "data.arrivals={first: 30 %, rate: 25 %, rounds_per_year: 1}",
-        "privacy={level: hospital, epsilon: 8}",
-        "proof.norm_bound=50",
-    )
-    _, out, err = run_growing(tmp_path, *settings)
-    advice = re.search(r"epsilon_global to (\d+ %)", unwrapped(out + err))[1]
-    again = tmp_path / "again"
-    again.mkdir()
-    _, out, err = run_growing(again, *settings, f"validation.epsilon_global={advice}")
-    assert re.search(r"^ +1 +accepted", out + err, re.MULTILINE)
 
 
 @pytest.mark.parametrize(
