@@ -59,6 +59,7 @@ def frame(tmp_path, monkeypatch):
 
 def scenario(used, **outcome):
     drop = [each for each in OUTCOMES if each not in used]
+    outcome["confirmed"] = "marker"  # it nearly gives the weight
     data = {"source": "clinic.csv", "site": "site", "test": {"fold": "test"}, **outcome}
     return BASE | {"data": data | {"patient": "each-row", "columns": {"drop": drop}}}
 
