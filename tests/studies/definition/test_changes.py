@@ -8,7 +8,7 @@ import pytest
 
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
 from tclearn.config.parsing.document import find
-from tclearn.loading.scenario import load, resolve_scenario
+from tclearn.loading.scenario import find_retired_setting, load, resolve_scenario
 from tclearn.studies.definition.source import parse
 from tests.support.campaign import stride
 from tests.support.changes import list_changes
@@ -72,9 +72,11 @@ WAYS = {
 def change(way, key, value):
     """The changed scenario; None if it is refused."""
     try:
-        return resolve_scenario(WAYS[way](key, value))
+        scenario = WAYS[way](key, value)
     except ScenarioError:
         return None
+    # A study refuses these only when it starts, so that stored ones can still be planned.
+    return None if find_retired_setting(scenario) else resolve_scenario(scenario)
 
 
 @pytest.mark.slow
