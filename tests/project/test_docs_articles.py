@@ -46,7 +46,7 @@ def check_rows(rows, folder):
 
 def test_the_commands_print_what_the_page_quotes(tmp_path) -> None:
     outputs = check_rows([row for row in ROWS if not row[0].endswith(("†", "‡"))], tmp_path)
-    assert outputs["run quickstart --verbose"].count("norm at most 10, proven;") == 10
+    assert outputs["run quickstart --verbose"].count("norm at most 10, proven\n") == 10
 
 
 @pytest.mark.campaign
