@@ -15,6 +15,7 @@ from tests.support.roles import check_with_roles
 
 pytestmark = pytest.mark.slow
 
+ILL = "data.label.positive=ill"
 BYTES = (255, np.uint8)
 TWELVE_BITS = (4095, np.uint16)
 
@@ -72,14 +73,14 @@ def test_volumes_keep_a_brightness_that_tells_the_class(tmp_path, air, expected)
         voxels = rng.normal(40 + 30 * (number % 2), 5, (6, 6, 6)).astype(np.float32)
         voxels[0] = air
         save_volume(tmp_path / "ab"[number % 2] / f"{number}.nii", voxels)
-    keys = yaml.safe_load(check_with_roles(str(tmp_path)).first_scenario)
+    keys = yaml.safe_load(check_with_roles(str(tmp_path), ["data.label.positive=b"]).first_scenario)
     assert keys["data"]["prepare"] == {"normalise": expected}
     assert "steps" in keys["training"]
 
 
 def test_the_users_own_scaling_is_kept(tmp_path):
     write_sites(tmp_path, organ, gains=(1, 0.75, 0.5))
-    check = check_with_roles(str(tmp_path), ["data.prepare.normalise=channel"])
+    check = check_with_roles(str(tmp_path), [ILL, "data.prepare.normalise=channel"])
     assert yaml.safe_load(check.first_scenario)["data"]["prepare"] == {"normalise": "channel"}
 
 
@@ -132,7 +133,7 @@ def test_mirrored_images_are_no_negatives(tmp_path):
 
 def test_an_inverted_site_stops_the_check_until_it_is_confirmed(tmp_path):
     folder = str(write_sites(tmp_path, organ, inverted="c"))
-    stopped = check_with_roles(folder)
+    stopped = check_with_roles(folder, [ILL])
     assert (stopped.first_scenario, [stop[:2] for stop in stopped.stops]) == ("", ["c:"])
-    confirmed = check_with_roles(folder, ["data.confirmed=[c]"])
+    confirmed = check_with_roles(folder, [ILL, "data.confirmed=[c]"])
     assert yaml.safe_load(confirmed.first_scenario)["data"]["confirmed"] == ["c"]
