@@ -169,11 +169,17 @@ def test_data_check_writes_only_the_keys_that_suit_the_users_own(tmp_path, frame
 def test_a_class_that_misses_only_a_small_g_is_not_called_too_rare(
     tmp_path, case_count, blames_fraction
 ):
-    grades = ["severe"] * case_count + [*np.resize(["mild", "moderate"], ROWS - case_count)]
-    draw_patients(ROWS).assign(outcome=grades).to_csv(file := tmp_path / "t.csv", index=False)
-    check = check_with_roles(str(file), ["data.label=outcome", "data.global_fraction=1 %"])
-    assert "'severe'" in check.obstacle
-    assert ("data.global_fraction" in check.obstacle) == blames_fraction
+    def find_obstacle(others):
+        grades = ["severe"] * case_count + [*np.resize(others, ROWS - case_count)]
+        draw_patients(ROWS).assign(outcome=grades).to_csv(file := tmp_path / "t.csv", index=False)
+        label = "outcome" if len(others) > 1 else "{column: outcome, positive: severe}"
+        settings = [f"data.label={label}", "data.global_fraction=1 %"]
+        return check_with_roles(str(file), settings).obstacle
+
+    assert not find_obstacle(["mild", "moderate"])  # two classes are enough
+    obstacle = find_obstacle(["mild"])
+    assert ("data.global_fraction" if blames_fraction else "'severe'") in obstacle
+    assert ("data.global_fraction" in obstacle) == blames_fraction
 
 
 def test_the_call_for_a_frame_prepares_it_as_a_file(frame):
