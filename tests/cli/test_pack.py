@@ -20,7 +20,7 @@ rounds: 3
 hospitals: 5
 protocol: {name: majority, rule: two-thirds}
 signature: Ed25519
-data: {source: clinic.csv, label: ill, patient: each-row}
+data: {source: clinic.csv, label: ill, patient: each-row, confirmed: level}
 model: {kind: logistic}
 training: {epochs: 1, baselines: none}
 faults:
