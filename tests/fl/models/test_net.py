@@ -134,7 +134,7 @@ class Refuses(nn.Module):
         (Counts, "'calls' is a buffer that changes in training"),
         (dict, "expected a torch.nn.Module, found dict"),
         (nn.ReLU, "has no trainable parameters"),
-        (lambda: nn.Linear(4, 3), r"expected output \[2, 2\], found \[2, 3\], for input"),
+        (lambda: nn.Linear(4, 3), r"return one .* output \[2, 2\], found \[2, 3\], for input"),
         (Refuses, r"(addmm: )?mat1 and mat2 shapes .*, for input float32\[2, 4\]"),
         (lambda: nn.Linear(4, 2).double(), "expected 'weight' to be float32, found torch.float64"),
         (lambda: 1 / 0, "division by zero, during construction"),
