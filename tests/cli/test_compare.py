@@ -260,6 +260,7 @@ def test_a_table_is_the_same_setting_in_two_runs_until_it_changes(tmp_path):
         f"data.source={table}",
         "data.label=ill",
         "data.patient=each-row",
+        "data.confirmed=x",
         "hospitals=2",
         *BRIEF,
     )
