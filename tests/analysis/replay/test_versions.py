@@ -58,7 +58,7 @@ def test_the_version_that_made_a_run_blames_it(tmp_path):
 def test_another_version_blames_nobody_and_names_the_one_to_install(tmp_path, claimed, needed):
     report = tclearn.audit(run_as(claimed, HONEST + FALSE_SCORES, tmp_path), level="L4")
     assert (report.exit_status, report.findings, report.differing_scores) == (3, (), ())
-    assert report.incomplete_because[-1].endswith(f" {needed}.")
+    assert f"install tclearn {needed}. " in report.incomplete_because[-1]
 
 
 def test_an_edited_scenario_is_a_finding_under_any_version(tmp_path):
