@@ -94,9 +94,10 @@ def play_plainly(path: Path, mark: Mark) -> None:
             model.load_state_dict(state)
             model.train()
             optimizer = torch.optim.SGD(model.parameters(), LEARNING_RATE)
-            for rows in torch.randperm(len(labels), device=device).split(BATCH_SIZE):
+            for rows in torch.split(torch.randperm(len(labels), device=device), BATCH_SIZE):
                 optimizer.zero_grad()
-                torch.nn.functional.cross_entropy(model(images[rows]), labels[rows]).backward()
+                loss = torch.nn.functional.cross_entropy(model(images[rows]), labels[rows])
+                torch.autograd.backward(loss)
                 optimizer.step()
             total = {name: total[name] + value for name, value in model.state_dict().items()}
         state = {name: value / len(training_sets) for name, value in total.items()}
@@ -104,7 +105,9 @@ def play_plainly(path: Path, mark: Mark) -> None:
         model.eval()
         with torch.no_grad():
             for images, labels in scored_sets:
-                predictions = torch.cat([model(batch).argmax(1) for batch in images.split(256)])
+                predictions = torch.cat(
+                    [model(batch).argmax(1) for batch in torch.split(images, 256)]
+                )
                 (predictions == labels).sum().item()
         mark()
 

@@ -41,4 +41,5 @@ class Model(nn.Module):
 
     def forward(self, images: torch.Tensor) -> torch.Tensor:
         """Return the logits."""
-        return self.head(self.features(images).mean((2, 3)))
+        logits: torch.Tensor = self.head(self.features(images).mean((2, 3)))
+        return logits
