@@ -213,7 +213,9 @@ def proven(
     genesis.write_bytes(encode_block(scene.blocks[0]))
     assert show(prove_command(scene.run, height, "h1", proof)) == 0
     capsys.readouterr()
-    status = show(verify_command(proof, proof.with_suffix(".record"), genesis, None), as_json=True)
+    status = show(
+        verify_command(proof, proof.with_suffix(".record"), genesis=genesis), as_json=True
+    )
     found: dict[str, Any] = json.loads(capsys.readouterr().out)
     assert (status == 0) is (found["verdict"] == "proven")
     return found

@@ -27,6 +27,8 @@ def describe_traffic(run):
 )
 def test_the_table_and_the_page_count_random_losses(tmp_path, retransmit, word, share):
     settings = [f"network.retransmit={retransmit}"]
+    if retransmit == "never":
+        settings.append("network.tcp=false")
     run = tclearn.run(LOSSY, tmp_path / "run", settings=settings, workers=1)
     count = run.messages[f"{word}_count"].sum()
     assert count / run.messages["message_count"].sum() == pytest.approx(share, rel=0.25)
