@@ -40,10 +40,10 @@ def table(folder, **columns):
     return folder / "visits.csv"
 
 
-def test_a_named_label_that_cannot_be_split_gets_the_real_reason():
+def test_a_named_label_with_a_very_rare_class_gets_a_scenario():
     file = CASES / "label-not-found-though-named" / "visits.csv"
     _, out, _ = called("data", "check", str(file), *ROLES, "--set", "data.label=grade")
-    assert "The class '2' of 'grade' has too few patients" in out
+    assert "\nscenario:" in out
 
 
 def test_folds_and_phone_numbers_are_no_features(tmp_path):

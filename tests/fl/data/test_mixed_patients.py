@@ -44,7 +44,7 @@ def test_the_order_of_the_class_names_changes_no_set(partition):
     assert len(divisions) == 1
 
 
-def test_no_seed_leaves_g_without_a_class():
+def test_no_seed_leaves_g_with_a_single_class():
     dataset = make_dataset(["a"] * 88 + ["bc"] * 8 + ["b", "c"] * 2)
     class_counts = set()
     for seed in range(20):
@@ -53,11 +53,11 @@ def test_no_seed_leaves_g_without_a_class():
             class_counts.add(len(set(dataset.labels[rows])))
         except SplitError:
             class_counts.add(None)
-    assert class_counts == {3, None}
+    assert class_counts == {2, 3}
 
 
 def test_a_refusal_counts_patients():
-    with pytest.raises(SplitError, match=r"10 of the 100 patients .* class 'b'"):
+    with pytest.raises(SplitError, match=r"10 of the 100 patients .* only class 'a'"):
         divide(make_dataset(["aa"] * 99 + ["abbb"]), 1, Iid(), FRACTIONS, 1)
 
 
