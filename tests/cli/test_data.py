@@ -64,7 +64,7 @@ def test_a_realistic_table_is_divided_by_patient(tmp_path: Path) -> None:
     assert status == 2
     assert "hospitals: expected at most 1 (clinics has 14 patients outside G and T" in err
     status, out, err = called("data", "split", path, "--set", "hospitals=1", "--json")
-    assert (status, err) == (0, "")
+    assert (status, len(err.splitlines()), "hospitals: by-site" in err) == (0, 1, True)
     assert [each["patients"] for each in json.loads(out)["sets"].values()] == [2, 4, 9, 5]
 
 

@@ -114,9 +114,9 @@ def test_the_page_and_the_files_have_the_table_of_the_terminal(results):
 
 def test_learning_curves_lead_from_the_first_score_to_the_final_one(results):
     charts = collect_charts(study_page(results))
-    assert [chart.key for chart in charts] == ["learning-01-flip", "learning-02-none", "estimates"]
-    assert charts[1].title == "Learning curves: attack 'none'"
-    line, measures = charts[0].lines[0], results.facts.cells[0].measures
+    assert [chart.key for chart in charts] == ["estimates", "learning-01-flip", "learning-02-none"]
+    assert charts[2].title == "Learning curves: attack 'none'"
+    line, measures = charts[1].lines[0], results.facts.cells[0].measures
     assert line.x == (0, 1, 2)
     assert line.y[0] == measures["first_score"]["mean"] / 1e6
     assert (line.low[-1], line.y[-1]) == tuple(
