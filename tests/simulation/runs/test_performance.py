@@ -10,7 +10,7 @@ import pytest
 from sklearn.metrics import r2_score, recall_score, roc_auc_score
 
 import tclearn
-from tclearn.fl.evaluation import scoring
+from tclearn.fl.evaluation import outputs
 from tclearn.fl.models.model import in_batches
 from tests.support.program import called
 
@@ -237,8 +237,8 @@ def test_every_model_passes_over_t_once(monkeypatch):
         passes.append(len(samples))
         return in_batches(spec, samples)
 
-    monkeypatch.setattr(scoring, "in_batches", counting)
+    monkeypatch.setattr(outputs, "in_batches", counting)
     run = tclearn.run(scenario(["state"], label=STATE) | {"seed": 977}, "run")
     model_count = 1 + 2 + 3 + 3  # the coalition's; G alone and pooled; each site without and with G
-    model_count += 2  # the first model and a constant, with which the warnings compare
+    model_count += 1  # the first model, with which the warnings compare
     assert passes.count(len(run.predictions)) == model_count

@@ -103,7 +103,8 @@ def find_range(of: str, rows: Rows) -> Quantity:
     is_above_one = "likelihood" in metrics and any(
         (row.get("test_score") or 0) > PPM for row in rows
     )
-    if "r2" not in metrics and not is_above_one:
+    is_below = any(row.get(of) is not None and row[of] < quantity.least for row in rows)
+    if "r2" not in metrics and not (is_above_one or is_below):
         return quantity
     is_gain = quantity.least < 0
     return replace(quantity, least=-inf, most=inf if is_gain or is_above_one else quantity.most)
