@@ -85,8 +85,6 @@ class MissingValues:
     Leading zeros make a code, so `99` is not `099`, unless `keeps_zeros` is off.
     """
 
-    keeps_zeros = False  # as in the pickled models of earlier releases
-
     def __init__(self, texts: Iterable[str], *, keeps_zeros: bool = True) -> None:
         self.texts = frozenset(texts)
         self.keeps_zeros = keeps_zeros

@@ -1,8 +1,8 @@
 """A scenario's declarations about the cells of a column."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass, fields, replace
-from typing import Any, Final, Literal, NamedTuple
+from dataclasses import dataclass, replace
+from typing import Final, Literal, NamedTuple
 
 from .codebook import Codebook
 from .missing_ranges import MissingRange
@@ -64,11 +64,3 @@ class ColumnRule:
         """Return the rule without the names of any other categories."""
         values = {"", *categories, *self.gaps.texts}
         return replace(self, codebook=self.codebook and self.codebook.restricted_to(values))
-
-    def __setstate__(self, state: list[Any]) -> None:
-        """Restore a pickled rule, supplying the fields that older pickles lack."""
-        values: dict[str, Any] = {field.name: field.default for field in fields(self)}
-        values["is_strict"] = False
-        values.update(zip(list(values), state, strict=False))
-        for name, value in values.items():
-            object.__setattr__(self, name, value)

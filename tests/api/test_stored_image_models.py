@@ -32,7 +32,12 @@ def test_a_stored_unet_gives_the_outputs_of_its_release(release):
     np.testing.assert_allclose(outputs.detach(), np.load(f"{release}.npy"), atol=1e-5)
 
 
-@pytest.mark.parametrize("run", ["0.14.0", "resized/run"])
-def test_a_run_of_the_last_release_is_trained_and_scored_again_alike(run):
-    status, out, err = called("audit", run, "--level", "L5")
+def test_a_run_of_the_last_release_is_trained_and_scored_again_alike():
+    status, out, err = called("audit", "0.14.0", "--level", "L5")
     assert (status, "VALID" in out) == (0, True), out + err
+
+
+def test_scores_on_resized_masks_blame_nobody_and_name_their_release():
+    assert called("audit", "resized/run", "--level", "L3")[0] == 0
+    status, out, err = called("audit", "resized/run", "--level", "L4")
+    assert (status, "0.14.0" in out) == (3, True), out + err

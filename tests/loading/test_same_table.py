@@ -1,7 +1,6 @@
 """Known values, written in every style and format, are read alike by a run and by its model."""
 
 import itertools
-import pickle
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
@@ -17,8 +16,6 @@ from tclearn.fl.data.sources import from_csv
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
 from tclearn.fl.models.pipeline import PreprocessingModel
-from tclearn.fl.readers.missing_values import MissingValues
-from tclearn.fl.readers.rules import ColumnRule
 from tests.support.campaign import thinned
 from tests.support.formats import FORMATS, save_table
 
@@ -129,10 +126,3 @@ def test_one_altered_cell_changes_no_other_unless_the_table_is_refused(tmp_path,
         assert all(reading == readings[0] for reading in readings), (common, second)
         compared += max(len(readings) - 1, 0)
     assert compared >= 10
-
-
-def test_the_pickled_rule_of_an_earlier_release_keeps_its_reading():
-    rule = ColumnRule.__new__(ColumnRule)
-    rule.__setstate__([MissingValues(()), True, "kg", None, ",", False])
-    assert (rule.unit, rule.is_strict, rule.separators) == ("kg", False, None)
-    assert pickle.loads(pickle.dumps(replace(rule, is_strict=True))).is_strict  # noqa: S301 (ours)

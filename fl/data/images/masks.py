@@ -132,7 +132,7 @@ def with_masks(
     return replace(
         dataset,
         targets=targets,
-        file_masks=file_masks if are_changed and semantics.keeps_file_masks else (),
+        file_masks=file_masks if are_changed else (),
         target_names=labels.names,
         image_profile=replace(dataset.image_profile, mask_values=labels.values),
         task=_declare_task(labels, description),
