@@ -13,7 +13,7 @@ from tclearn import load_run
 from tclearn.analysis.assessment.security_comparison import compare_with_security
 from tclearn.analysis.replay.comparison import RUNS_MAX, ComparisonRow, compare
 from tclearn.cli.commands.reports import compare as compare_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.config.errors import ScenarioError
 from tclearn.ledger.format.block import core_hash, decode_block, encode_block
 from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_records

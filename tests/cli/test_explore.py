@@ -146,8 +146,8 @@ def test_ctrl_c_says_what_was_covered_so_far(
         write_stderr(line)
         signal.raise_signal(signal.SIGINT)
 
-    monkeypatch.setattr("tclearn.cli.bar.SILENCE_MAX_S", 0)
-    monkeypatch.setattr("tclearn.cli.bar.write_stderr", interrupted)
+    monkeypatch.setattr("tclearn.cli_toolkit.bar.SILENCE_MAX_S", 0)
+    monkeypatch.setattr("tclearn.cli_toolkit.bar.write_stderr", interrupted)
     (tmp_path / "small.yaml").write_text(SMALL)
     words = ("--span", "1", "--rounds", "6", "--limit", "5 min")
     done = tclearn("explore", "small.yaml", *words, cwd=tmp_path)

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 import tclearn.ledger.audit
 from tclearn.cli.commands.audit import audit as audit_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.ledger.audit import AuditOptions, Judgement, Level
 from tclearn.ledger.format.block import encode_block
 from tclearn.ledger.format.checkpoint import format_note

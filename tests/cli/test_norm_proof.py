@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from tclearn.cli import norm_proof
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tests.support.program import one_object, tclearn
 
 CHEATS = [

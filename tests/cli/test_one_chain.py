@@ -14,7 +14,7 @@ import typer.main
 
 import tclearn as api
 from tclearn.cli.app import app
-from tclearn.cli.archives import MAY_BE_PACKED
+from tclearn.cli_toolkit.archives import MAY_BE_PACKED
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.reports.chain.branches import ChainTree

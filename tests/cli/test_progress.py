@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from tclearn.cli import bar
 from tclearn.cli.run_progress import showing_run
+from tclearn.cli_toolkit import bar
 from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import load
 from tests.support.program import called

@@ -11,7 +11,7 @@ import pytest
 from tclearn import load_run
 from tclearn.cli.commands.reports import replay as replay_command
 from tclearn.cli.commands.reports import sees as sees_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.config.errors import ScenarioError
 from tclearn.config.provenance import Provenance
 from tclearn.crypto.digest import sha256

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tclearn.cli.main import fail
-from tclearn.cli.output import OutputError, ReaderGone, console, show
+from tclearn.cli_toolkit.output import OutputError, ReaderGone, console, show
 from tclearn.formatting.parts import Output, Verbatim
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.engine.directory import RunDirectory

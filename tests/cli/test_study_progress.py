@@ -4,8 +4,9 @@ import re
 
 import pytest
 
-from tclearn.cli import bar, study_progress
+from tclearn.cli import study_progress
 from tclearn.cli.study_progress import StudyProgress
+from tclearn.cli_toolkit import bar
 from tclearn.studies.running import run_study
 from tests.support.studies import SMALL, Here, planned
 

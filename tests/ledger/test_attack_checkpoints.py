@@ -10,7 +10,7 @@ import pytest
 
 from tclearn.cli.commands.ledger import prove as prove_command
 from tclearn.cli.commands.ledger import verify_proof as verify_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.merkle import merkle_root
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, Resume, audit_run

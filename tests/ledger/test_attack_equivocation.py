@@ -9,7 +9,7 @@ import pytest
 
 from tclearn.cli.commands.audit import audit as audit_command
 from tclearn.cli.commands.audit import evidence as evidence_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.consensus.statements import Verdict
 from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
 from tclearn.ledger.audit.attribution import list_proven_faults

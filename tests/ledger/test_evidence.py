@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 import tclearn.ledger.evidence.files
 from tclearn.cli.commands.audit import evidence as evidence_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
 from tclearn.consensus.statements import (
     KINDS,

@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.cli.commands.audit import evidence as evidence_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.envelope import sign_value

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from tclearn.cli.commands.studies import calibrate as calibrate_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.config.scenario import Scenario
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.consensus_only.trial import Verdicts

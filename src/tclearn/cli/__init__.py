@@ -1,8 +1,7 @@
 """The ``tclearn`` command line. Each command imports the libraries it needs only when it runs.
 
-A command is a function that returns its text and its JSON as one value, and `output` prints one of
-them. Start with `commands/audit.py` for an example, and then read `main`, which turns errors into
-messages and exit statuses.
+Start with `commands/audit.py` for an example of a command, and then read `main`, which turns errors
+into messages and exit statuses. `app` lists all commands, also those of `demonstrations/`.
 """
 
 from .main import main

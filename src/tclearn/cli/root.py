@@ -1,10 +1,24 @@
 """The top-level options and help of ``tclearn``, without the subcommands."""
 
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
-from .command import Commands, epilog
+from tclearn.cli_toolkit.command import Commands, epilog
+from tclearn.cli_toolkit.hints import hint_for_command
+
+from .groups import COMMAND_GROUPS
+
+
+class _RootCommands(Commands):
+    topics = COMMAND_GROUPS
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        """Find a command, or say how to run the scenario that was named instead."""
+        is_unknown = args[0] not in self.commands
+        if is_unknown and not ctx.resilient_parsing and (hint := hint_for_command(args)):
+            ctx.fail(f"No such command {args[0]!r}. {hint}")
+        return super().resolve_command(ctx, args)
 
 
 def create_root_app() -> typer.Typer:
@@ -20,7 +34,7 @@ def create_root_app() -> typer.Typer:
         " 2 usage or I/O error, 3 undecided or incomplete, 70 internal error,"
         " 128 + n stopped by signal n.",
         callback=_options,
-        cls=Commands,
+        cls=_RootCommands,
         no_args_is_help=True,
         pretty_exceptions_enable=False,
         rich_markup_mode=None,

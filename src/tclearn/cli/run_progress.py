@@ -4,14 +4,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
+from tclearn.cli_toolkit.bar import Bar, progress_bar
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import percent, seconds
 from tclearn.formatting.parts import Paragraph, bold, unsure
 from tclearn.reports.console.rounds import OTHER_BRANCH, opening_lines, round_line
 from tclearn.simulation.coalition.baselines import watching_baselines
 from tclearn.simulation.coalition.ticker import watching_time
-
-from .bar import Bar, progress_bar
 
 if TYPE_CHECKING:  # it loads torch
     from tclearn.simulation.coalition.outcome import RoundRow

@@ -8,7 +8,7 @@ import pytest
 
 from tclearn.analysis.replay.divergence import Divergence, first_divergence
 from tclearn.cli.commands.ledger import diff as diff_command
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import StoreError

@@ -118,7 +118,7 @@ def test_a_late_view_of_pbft_may_still_decide(attack):
 
 def test_the_progress_shows_the_time_while_no_block_comes(attack, monkeypatch, capfd):
     scenario = attack("slices", 2, 5).scenario
-    monkeypatch.setattr("tclearn.cli.bar.SILENCE_MAX_S", 0)
+    monkeypatch.setattr("tclearn.cli_toolkit.bar.SILENCE_MAX_S", 0)
     with showing_run(scenario, quiet=False):
         full_outcome(scenario)
     lines = capfd.readouterr().err.splitlines()

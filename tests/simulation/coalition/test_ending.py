@@ -7,7 +7,7 @@ import pytest
 
 from tclearn import load_run
 from tclearn.analysis.ending.run_ending import read_ending
-from tclearn.cli.output import show
+from tclearn.cli_toolkit.output import show
 from tclearn.reports.console.run import run_output
 from tclearn.reports.run.answers import list_answers
 from tclearn.simulation.engine.directory import RunDirectory

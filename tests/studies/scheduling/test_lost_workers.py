@@ -12,7 +12,7 @@ import pytest
 
 import tclearn
 from tclearn import system
-from tclearn.cli import bar
+from tclearn.cli_toolkit import bar
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.osutil import heartbeat

@@ -7,13 +7,11 @@ from typing import Annotated
 
 import typer
 
-from tclearn.formatting.parts import Output
-
-from ..archives import MAY_BE_PACKED
-from ..bar import progress_bar
-from ..command import command
-from ..newest import newer_run_note, newest_run
-from ..options import (
+from tclearn.cli_toolkit.archives import MAY_BE_PACKED
+from tclearn.cli_toolkit.bar import progress_bar
+from tclearn.cli_toolkit.command import command
+from tclearn.cli_toolkit.newest import newer_run_note, newest_run
+from tclearn.cli_toolkit.options import (
     DataOption,
     EngineOption,
     GenesisOption,
@@ -22,6 +20,7 @@ from ..options import (
     VerboseOption,
     WorkersOption,
 )
+from tclearn.formatting.parts import Output
 
 commands = typer.Typer()
 

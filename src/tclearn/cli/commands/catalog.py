@@ -8,6 +8,8 @@ from typing import Annotated, Any, Final
 import typer
 
 from tclearn import version
+from tclearn.cli_toolkit.command import command
+from tclearn.cli_toolkit.options import SetOption, complete_scenarios, complete_studies
 from tclearn.config.library import (
     SCENARIO_SCHEMA,
     SCENARIOS,
@@ -19,9 +21,7 @@ from tclearn.config.library import (
 from tclearn.formatting.parts import Facts, Output, Part, Table, Text, Verbatim, bold
 from tclearn.formatting.shell import command_line
 
-from ..command import command
 from ..groups import FIRST_SCENARIOS, FIRST_STUDIES, SCENARIO_GROUPS, STUDY_GROUPS, USES
-from ..options import SetOption, complete_scenarios, complete_studies
 
 _PACKAGE: Final = Path(version.__file__).resolve().parent
 EXAMPLES: Final = (_PACKAGE / "examples", _PACKAGE.parents[1] / "examples")
@@ -174,7 +174,8 @@ def doctor(
 
     Exit status: 0 ready, 2 something is missing or cannot be loaded.
     """
-    from ..bar import progress_bar
+    from tclearn.cli_toolkit.bar import progress_bar
+
     from ..doctor import examine
 
     if quick:

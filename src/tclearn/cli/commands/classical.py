@@ -6,10 +6,9 @@ from typing import Annotated, Literal
 
 import typer
 
+from tclearn.cli_toolkit.bar import progress_bar
+from tclearn.cli_toolkit.command import command
 from tclearn.formatting.parts import Output
-
-from ..bar import progress_bar
-from ..command import command
 
 commands = typer.Typer()
 

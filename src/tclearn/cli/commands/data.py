@@ -7,13 +7,17 @@ from typing import Annotated
 
 import typer
 
+from tclearn.cli_toolkit.bar import progress_bar
+from tclearn.cli_toolkit.command import command, group
+from tclearn.cli_toolkit.options import (
+    DecimalOption,
+    ScenarioArgument,
+    SetOption,
+    complete_scenarios,
+)
 from tclearn.exit_status import ExitStatus
 from tclearn.fl.readers.text import normalise_text
 from tclearn.formatting.parts import Facts, Output
-
-from ..bar import progress_bar
-from ..command import command, group
-from ..options import DecimalOption, ScenarioArgument, SetOption, complete_scenarios
 
 commands = group(
     "Inspect data before a run; watermark, trace and sign data files.",

@@ -7,13 +7,12 @@ from typing import Annotated
 
 import typer
 
+from tclearn.cli_toolkit.archives import MAY_BE_PACKED
+from tclearn.cli_toolkit.bar import progress_bar
+from tclearn.cli_toolkit.command import command, group
 from tclearn.exit_status import ExitStatus, choose_status
 from tclearn.formatting.parts import Facts, Output, Verbatim, bad
 from tclearn.formatting.shell import quote_word
-
-from ..archives import MAY_BE_PACKED
-from ..bar import progress_bar
-from ..command import command, group
 
 commands = group(
     "Inspect or export a replica of the ledger, and prove that a block is in it.",

@@ -7,15 +7,14 @@ from typing import Annotated
 
 import typer
 
+from tclearn.cli_toolkit.archives import MAY_BE_PACKED
+from tclearn.cli_toolkit.command import command, group
+from tclearn.cli_toolkit.newest import newer_run_note
+from tclearn.cli_toolkit.options import GenesisOption, RunArgument
 from tclearn.exit_status import choose_status
 from tclearn.formatting.parts import Facts, Output, Part, Table, bad, good
 from tclearn.formatting.shell import quote_word
 from tclearn.osutil.unpacked import ARCHIVE_SUFFIX
-
-from ..archives import MAY_BE_PACKED
-from ..command import command, group
-from ..newest import newer_run_note
-from ..options import GenesisOption, RunArgument
 
 commands = typer.Typer()
 watermark = group(

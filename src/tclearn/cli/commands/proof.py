@@ -4,9 +4,8 @@ from typing import Annotated
 
 import typer
 
+from tclearn.cli_toolkit.command import command, group
 from tclearn.formatting.parts import Output
-
-from ..command import command, group
 
 commands = group("Prove a bound on the norm of an update without revealing it.", "proof demo")
 

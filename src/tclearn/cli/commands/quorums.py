@@ -5,9 +5,8 @@ from typing import Annotated, Any, Literal
 
 import typer
 
+from tclearn.cli_toolkit.command import Commands, command, group
 from tclearn.formatting.parts import Output
-
-from ..command import Commands, command, group
 
 
 class _DefaultsToOf(Commands):

@@ -6,14 +6,9 @@ from typing import Annotated, Final
 
 import typer
 
-from tclearn.config.overrides.seed_setting import with_seed
-from tclearn.exit_status import choose_status, signal_status
-from tclearn.formatting.parts import Output
-from tclearn.osutil.signals import stop_on_signal, write_stderr
-
-from ..bar import progress_bar
-from ..command import command
-from ..options import (
+from tclearn.cli_toolkit.bar import progress_bar
+from tclearn.cli_toolkit.command import command
+from tclearn.cli_toolkit.options import (
     EngineOption,
     QuietOption,
     ScenarioArgument,
@@ -22,6 +17,10 @@ from ..options import (
     SetOption,
     VerboseOption,
 )
+from tclearn.config.overrides.seed_setting import with_seed
+from tclearn.exit_status import choose_status, signal_status
+from tclearn.formatting.parts import Output
+from tclearn.osutil.signals import stop_on_signal, write_stderr
 
 commands = typer.Typer()
 _MARGIN: Final = "3"

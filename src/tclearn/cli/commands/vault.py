@@ -6,12 +6,11 @@ from typing import Annotated, Final
 
 import typer
 
+from tclearn.cli_toolkit.archives import MAY_BE_PACKED
+from tclearn.cli_toolkit.bar import progress_bar
+from tclearn.cli_toolkit.command import command, group
+from tclearn.cli_toolkit.options import DecimalOption
 from tclearn.formatting.parts import Facts, Output, Table, dim, unsure
-
-from ..archives import MAY_BE_PACKED
-from ..bar import progress_bar
-from ..command import command, group
-from ..options import DecimalOption
 
 VaultArgument = Annotated[Path, typer.Argument(metavar="VAULT", help="The folder of the vault.")]
 KeyOption = Annotated[Path, typer.Option(metavar="FILE", help="The owner's secret key.")]

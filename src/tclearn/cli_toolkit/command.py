@@ -1,7 +1,7 @@
 """Turns a function that returns an `Output` into a command."""
 
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import wraps
 from pathlib import Path
@@ -16,8 +16,7 @@ from tclearn.config.user_code.permission import code_allowed
 from tclearn.formatting.parts import Output
 
 from .archives import open_archives
-from .groups import COMMAND_GROUPS
-from .hints import hint_for_command, hint_for_setting
+from .hints import hint_for_setting
 from .output import reserve_stdout, show
 
 SENTENCE_MAX: Final = 200
@@ -29,11 +28,13 @@ _METAVARS: Final = {Path: "PATH", int: "N", str: "NAME"}
 class Commands(TyperGroup):
     """A command group whose help shows each summary in full; click would truncate them."""
 
+    topics: Mapping[str, Sequence[str]] | None = None
+    """The commands under each heading of the help; by default there is one heading."""
+
     def format_commands(self, ctx: Any, formatter: Any) -> None:
-        """Write the list of commands, grouped by topic in the top-level help."""
+        """Write the list of commands under their topics."""
         names = self.list_commands(ctx)
-        groups = COMMAND_GROUPS if ctx.parent is None else {"Commands": names}
-        for title, members in groups.items():
+        for title, members in (self.topics or {"Commands": names}).items():
             with formatter.section(title):
                 formatter.write_dl(
                     [
@@ -42,13 +43,6 @@ class Commands(TyperGroup):
                         if name in names
                     ]
                 )
-
-    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
-        """Find a command, or say how to run the scenario that was named instead."""
-        is_unknown = ctx.parent is None and args[0] not in self.commands
-        if is_unknown and not ctx.resilient_parsing and (hint := hint_for_command(args)):
-            ctx.fail(f"No such command {args[0]!r}. {hint}")
-        return super().resolve_command(ctx, args)
 
 
 class _Command(TyperCommand):
