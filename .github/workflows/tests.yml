@@ -27,7 +27,7 @@ jobs:
           cache: pip
       - uses: actions/setup-node@v6
         with:
-          node-version: 26
+          node-version-file: .node-version
       - run: make check
 
   quick:
