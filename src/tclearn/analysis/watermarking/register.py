@@ -17,7 +17,7 @@ from typing import Final, Literal
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.state import ChainState
-from tclearn.ledger.storage.durability import is_present, open_regular, replace_file
+from tclearn.ledger.storage.durability import is_absent, open_regular, replace_file
 
 from .errors import MarkError
 from .signers import Signer, list_keys
@@ -95,7 +95,7 @@ def _read(run: Path, chain: ChainState) -> tuple[tuple[Registration, ...], bytes
     """The registrations, their bytes, and the digest that the next entry must name."""
     path = run / MARKS_FOLDER / REGISTER_FILE
     last, entries, lines = chain.chain_id, list[Registration](), b""
-    if not is_present(path):
+    if is_absent(path):
         return (), lines, last
     try:
         with open_regular(path) as file:
