@@ -20,7 +20,7 @@ from tclearn.crypto.encrypted_file import KEY_SIZE, decrypt_file, encrypt_file
 from tclearn.crypto.errors import EncryptedFileError
 
 from ..errors import BlobError, StoreError
-from .durability import is_present, open_regular, read_regular, replace_file, without_leftover
+from .durability import is_absent, open_regular, read_regular, replace_file, without_leftover
 
 BLOB_SIZE_MAX = 1024 * 1024 * 1024
 """The maximum size of a blob that is read, in bytes: twice the largest model that can be
@@ -91,10 +91,7 @@ class BlobStore:
 
     def is_missing(self, name: Digest) -> bool:
         """Whether a blob is known to be absent; one in a folder without permission is not."""
-        try:
-            return not is_present(self.path(name))
-        except PermissionError:
-            return False
+        return is_absent(self.path(name))
 
     def put(self, content: bytes) -> Digest:
         """Keep ``content`` and return its digest; it is on the disk when this returns.

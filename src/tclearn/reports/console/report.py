@@ -8,7 +8,7 @@ from tclearn.formatting.humanize import plural, size
 from tclearn.formatting.parts import Output
 from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit.summary import SUMMARY_FILE as RUN_FILE
-from tclearn.ledger.storage.durability import is_present
+from tclearn.ledger.storage.durability import is_absent
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.summary import read_summary
 from tclearn.studies.storage.store import SUMMARY_FILE as STUDY_FILE
@@ -60,12 +60,9 @@ def detect_result_kind(directory: Path) -> str:
     Raises:
         ReportError: The directory is none of these.
     """
-    if is_present(directory / RUN_FILE):
-        return "run"
-    if is_present(directory / STUDY_FILE):
-        return "study"
-    if is_present(directory / THRESHOLD_FILE):
-        return "threshold"
+    for kind, name in (("run", RUN_FILE), ("study", STUDY_FILE), ("threshold", THRESHOLD_FILE)):
+        if not (is_absent(directory / name) or directory.is_file()):
+            return kind
     what = f"it has no {RUN_FILE}, {STUDY_FILE} or {THRESHOLD_FILE}"
     what = what if directory.is_dir() else "no directory"
     raise ReportError(

@@ -19,7 +19,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from tclearn.fl.row_counts import RowCounts
 from tclearn.ledger.audit.summary import SUMMARY_FILE, SUMMARY_SIZE_MAX
-from tclearn.ledger.storage.durability import is_present, read_regular
+from tclearn.ledger.storage.durability import is_absent, read_regular
 
 from ..coalition.accounts import Accounts, Disagreement
 from ..engine.findings import Invariant, Status
@@ -376,7 +376,7 @@ def read_summary_json(run: Path) -> dict[str, Any]:
     """
     file = run / SUMMARY_FILE
     try:
-        if not is_present(file):
+        if is_absent(file) or run.is_file():
             what = "no directory" if not run.is_dir() else f"no run: it has no {SUMMARY_FILE}"
             raise ReportError(f"{run} is {what}; give the directory of a run, such as runs/NAME")
         document = json.loads(read_regular(file, SUMMARY_SIZE_MAX))
