@@ -53,8 +53,8 @@ files = {{file.stat().st_ino: file for file in pathlib.Path({run!r}).rglob("*") 
 digests = [hashlib.sha256(file.read_bytes()) for file in files.values()]
 """
 PACK: Final = """
-import tarfile, zstandard
-with zstandard.open("run.tar.zst", "wb") as file, tarfile.open(fileobj=file, mode="w|") as archive:
+import tarfile
+with tarfile.open("run.tar.zst", "w:zst") as archive:
     archive.add({run!r})
 """
 TIME_CALL: Final = """
@@ -148,7 +148,7 @@ def list_uses(checkout: Path, folder: Path, scale: int) -> Iterator[Use]:
     yield Use("report", on_run("report", "--out=run.html"), "audit", (audit,))
     yield Use("share", on_run("share", "--out=shared"), "audit", (audit,))
     packing = after_run(program(PACK.format(run=run)))
-    yield Use("pack", on_run("pack", "--out=run.tar.zst"), "tarfile and zstandard", (packing,))
+    yield Use("pack", on_run("pack", "--out=run.tar.zst"), "tarfile with zstd", (packing,))
     exporting = on_run("export-model", "--out=model.safetensors")
     yield Use("export-model", exporting, "import torch", (program("import torch"),))
     starting = program("import typer, pydantic, numpy"), hashing

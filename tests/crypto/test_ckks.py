@@ -1,9 +1,9 @@
 import struct
+from compression import zstd
 from typing import NamedTuple
 
 import numpy as np
 import pytest
-import zstandard
 
 from tclearn.crypto.errors import HomomorphicError
 from tclearn.crypto.homomorphic.ckks import (
@@ -38,7 +38,7 @@ def file_of(body: bytes, compression: int = 0) -> bytes:
 
 
 def body_of(ciphertext: bytes) -> bytearray:
-    return bytearray(zstandard.ZstdDecompressor().decompressobj().decompress(ciphertext[16:]))
+    return bytearray(zstd.decompress(ciphertext[16:]))
 
 
 def test_an_encrypted_computation_gives_what_numpy_gives(owner: Owner) -> None:
@@ -102,7 +102,7 @@ def test_malformed_ciphertexts_are_refused_before_seal_reads_them(
     three, scaled = bytearray(body), bytearray(body)
     struct.pack_into("<Q", three, 33, 3)
     struct.pack_into("<d", scaled, 57, 2.0**41)
-    bomb = zstandard.ZstdCompressor().compress(bytes(10**8))
+    bomb = zstd.compress(bytes(10**8))
     refused = {
         "found 3 bytes": b"abc",
         "as long as": good[:-1],
@@ -143,7 +143,7 @@ def test_keys_with_compressed_or_too_many_parts_never_reach_seal(owner, monkeypa
     body = bytes(body_of(owner.keys.relinearisation))
     start, first = body[:48], body[48 : 48 + HEADER.unpack_from(body, 48)[-1]]
     rest = body[48 + len(first) :]
-    packed = file_of(zstandard.compress(first[16:]), compression=2)
+    packed = file_of(zstd.compress(first[16:]), compression=2)
     seed = len(first) - 81
     refused = [
         start + packed + rest,

@@ -5,10 +5,10 @@ import random
 import shutil
 import tarfile
 import tempfile
+from compression import zstd
 from contextlib import suppress
 
 import pytest
-import zstandard
 
 from tclearn import system
 from tclearn.ledger.errors import StoreError
@@ -26,9 +26,11 @@ def member(name, kind=tarfile.REGTYPE, content=b"", **fields):
     return header.tobuf() + content + bytes(-len(content) % 512)
 
 
-def packed(*members):
-    compressor = zstandard.ZstdCompressor(write_checksum=True, write_content_size=False)
-    return compressor.compress(b"".join(members) + bytes(1024))
+def packed(*members, window_log=0):
+    """An archive that does not state its size."""
+    key = zstd.CompressionParameter
+    stream = zstd.ZstdCompressor(options={key.checksum_flag: True, key.window_log: window_log})
+    return stream.compress(b"".join(members) + bytes(1024)) + stream.flush()
 
 
 @pytest.fixture
@@ -73,6 +75,7 @@ REFUSED = {
     "hidden member": (packed(member("a"), bytes(512), member("b")), "after its last member"),
     "second frame": (packed(*SOUND) * 2, "data after its end"),
     "checksum": (packed(*SOUND)[:-4] + bytes(4), "is damaged"),
+    "large window": (packed(*SOUND, window_log=archive.WINDOW_LOG + 1), "too much memory"),
     "no tar": (packed(b"age,sex\n" * 100), "not made by tclearn pack"),
     "no zstd": (b"PK\3\4" + bytes(100), "not made by tclearn pack"),
 }
@@ -138,7 +141,7 @@ def test_folders_that_paths_only_imply_count_towards_the_limit(unpack, monkeypat
 def test_an_archive_that_cannot_fit_the_disk_is_refused_by_its_stated_size(unpack, monkeypatch):
     usage = shutil.disk_usage(".")._replace(free=5000)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
-    whole = zstandard.compress(member("a", content=random.Random(0).randbytes(10**4)))
+    whole = zstd.compress(member("a", content=random.Random(0).randbytes(10**4)))
     with pytest.raises(StoreError, match=r"needs 10\.8 kB .* TMPDIR"):
         unpack(whole[:1000])
 
@@ -149,7 +152,7 @@ def test_bytes_that_repeat_megabytes_later_are_stored_once_and_tar_reads_them(tm
         (tmp_path / name).write_bytes(content)
     archive.write_archive(tmp_path, file, lambda *_: None)
     assert file.tell() < 1.01 * len(content)
-    with tarfile.open(fileobj=io.BytesIO(zstandard.decompress(file.getvalue()))) as tar:
+    with tarfile.open(fileobj=io.BytesIO(zstd.decompress(file.getvalue()))) as tar:
         assert tar.getnames() == ["run", "run/a", "run/b"]
         assert tar.extractfile("run/b").read() == content
 
