@@ -40,4 +40,4 @@ def test_a_run_of_the_last_release_is_trained_and_scored_again_alike():
 def test_scores_on_resized_masks_blame_nobody_and_name_their_release():
     assert called("audit", "resized/run", "--level", "L3")[0] == 0
     status, out, err = called("audit", "resized/run", "--level", "L4")
-    assert (status, "0.14.0" in out) == (3, True), out + err
+    assert (status, "install tclearn 0.14.1" in out) == (3, True), out + err
