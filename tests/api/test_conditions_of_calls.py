@@ -12,13 +12,13 @@ import torch
 
 import tclearn
 from tclearn.analysis.quorums.inputs import load_trust_graph
-from tclearn.api import running
 from tclearn.cli.libraries import _try_imports
 from tclearn.config.overrides.python_overrides import to_cli_settings
 from tclearn.config.user_code.plugins import load_plugin
 from tclearn.fl.models.generators import read_generators, seeded
 from tclearn.loading.own_task import OwnTask
 from tclearn.simulation.coalition.learning.plugins import load_attacks
+from tclearn.simulation.runs.writing import starting
 from tclearn.studies.definition import source as studies
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.execution.cell import replications
@@ -228,11 +228,11 @@ def test_a_call_that_begins_during_another_gets_a_folder_of_its_own(monkeypatch)
     others = []
 
     def run_another(*_):  # between the choice of the folder and its first file
-        monkeypatch.setattr(running, "review_data", lambda *_: ())
+        monkeypatch.setattr(starting, "review_data", lambda *_: ())
         others.append(tclearn.run(SMALL))
         return ()
 
-    monkeypatch.setattr(running, "review_data", run_another)
+    monkeypatch.setattr(starting, "review_data", run_another)
     assert tclearn.run(SMALL).path != others[0].path
 
 

@@ -21,15 +21,16 @@ def run(
     site: str | None = None,
     patient: str | None = None,
     workers: int | None = None,
+    resume: bool = False,
     on_result: Callable[[dict[str, Any]], object] | None = None,
     allow_code: bool = False,
 ) -> "lazy.RunResult":
-    """Run a scenario, and return its results.
+    """Run a scenario or resume its run, and return its results.
 
     Args:
         scenario: A built-in name, the path of a YAML file, YAML text, or a mapping of keys.
         out: The directory to write; by default ``runs/NAME``. If it exists, the run uses the next
-            free number: ``runs/NAME-2``.
+            free number, such as ``runs/NAME-2``, unless `resume` is true.
         settings: Changes, such as ``{"rounds": 5}``, or ``["rounds=5"]`` as ``--set`` takes them. A
             key that accepts your own code takes its path, module or source text, or a class or
             function whose file can be found.
@@ -42,15 +43,18 @@ def run(
             rows. A frame needs one of the two.
         workers: The number of worker processes, which does not affect the results. By default,
             a large model uses one per CPU, and a small one trains in this process.
+        resume: Continue the run in `out`, or start it there if there is none. Without `out`,
+            continue the newest run of this scenario in ``runs``, or the run whose directory is
+            given as `scenario`. A run that has ended is returned as it is.
         on_result: A function that gets each block's row of `rounds`, as a dictionary, when the
-            block is decided. If it raises an exception, the run stops as after Ctrl-C, and then
-            raises that exception.
+            block is decided; a resumed run decides its stored blocks again. If it raises an
+            exception, the run stops as after Ctrl-C, and then raises that exception.
         allow_code: Whether the Python files that the scenario names may run.
 
     Raises:
         ScenarioError: The scenario is invalid, or does not fit the data.
         DataError: The data cannot be used for training.
-        StoreError: The run cannot be written.
+        StoreError: The run cannot be written, or cannot be resumed with this scenario and data.
         EngineError: The number of workers is invalid, or they cannot start or were lost too often.
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
 
@@ -68,7 +72,17 @@ def run(
     roles = {"label": label, "site": site, "patient": patient}
     with library_call(allow_code=allow_code):
         place = None if out is None else Path(out)
-        return run_from_source(scenario, place, settings, seed, data, roles, workers, on_result)
+        return run_from_source(
+            scenario,
+            place,
+            settings,
+            seed,
+            data=data,
+            roles=roles,
+            workers=workers,
+            resume=resume,
+            on_result=on_result,
+        )
 
 
 def check(

@@ -5,19 +5,17 @@ import re
 import signal
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
+from tclearn.config.overrides.changes import split_setting
 from tclearn.config.overrides.python_overrides import Settings, to_cli_settings
 from tclearn.config.overrides.seed_setting import with_seed
 from tclearn.config.parsing.document import Document
-from tclearn.config.scenario import Scenario
 from tclearn.config.schema.fields import NAME_PATTERN
 from tclearn.config.source import UNNAMED, Kind, Source, is_named, read_python_source
-from tclearn.formatting.shell import command_line, quote_word
-from tclearn.loading.data_review import review_data
+from tclearn.formatting.shell import quote_word
 from tclearn.loading.scenario import announce_notes, scenario_from
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.engines.choice import EngineChoice
@@ -27,8 +25,7 @@ from tclearn.osutil.portable_names import default_path
 from tclearn.osutil.signals import stop_on_signal, write_stderr
 from tclearn.simulation.runs import RUNS_FOLDER
 from tclearn.simulation.runs.reading.results import RunResult
-from tclearn.simulation.runs.summary_text import repeat_command, strip_directories
-from tclearn.simulation.runs.writing.running import run
+from tclearn.simulation.runs.writing.starting import Frontend, names_run, resume_run, start_run
 
 from .listener import Listener, OnResult
 
@@ -42,65 +39,77 @@ if TYPE_CHECKING:
 _STOPPING: Final = "stopping after the current event"
 
 
+class _RunStatus:
+    """Keeps the current block for the progress lines, and passes its row to the listener."""
+
+    def __init__(self, status: Status, listener: Listener) -> None:
+        self._status = status
+        self._listener = listener
+
+    def round(self, row: "RoundRow") -> None:
+        from tclearn.simulation.runs.writing.metrics import tabulate_round  # loads torch
+
+        self._status.step = f"block {row.height}"
+        self._listener.tell(tabulate_round(row))
+
+    def trial(self, done: int, total: int) -> None:
+        self._status.step = f"calibrating the step limit, {done} of {total} rounds done"
+
+    def warn(self, warning: str) -> None:
+        write_stderr(warning)
+
+
 def run_from_source(
     source: Source,
     out: Path | None,
     settings: Settings,
     seed: int | None,
-    data: "DataFrame | None" = None,
-    roles: Mapping[str, str | None] = MappingProxyType({}),
-    workers: int | None = None,
-    on_result: OnResult | None = None,
+    *,
+    data: "DataFrame | None",
+    roles: Mapping[str, str | None],
+    workers: int | None,
+    resume: bool,
+    on_result: OnResult | None,
 ) -> RunResult:
-    """Run a scenario in an unused folder. `tclearn.run` describes the arguments.
+    """Start or resume a run. `tclearn.run` describes the arguments.
 
     Raises:
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
-    engine = EngineChoice(workers=workers)
-    listener = Listener(on_result)
-    name = _read_name(source, "scenario")
-
-    def report_block(row: "RoundRow") -> None:
-        from tclearn.simulation.runs.writing.metrics import tabulate_round  # loads torch
-
-        status.step = f"block {row.height}"
-        listener.tell(tabulate_round(row))
-
-    with (
-        heartbeat(Status()) as status,
-        _reserve_folder(out, default_path(RUNS_FOLDER, name), has_frame=data is not None) as folder,
-    ):
-        document = read_python_source(source, "scenario", folder)
-        if out is not None and folder != out:
-            write_stderr(
-                f"{quote_word(str(out))} already exists; this run is in {quote_word(str(folder))}"
-            )
-        overrides = with_seed(to_cli_settings(settings, folder), seed)
-        with _discarding_unused_frame(folder, data):
-            scenario, notes = _load_scenario(document, overrides, data, roles, folder)
-            with document.locating():
-                review_data([scenario], write_stderr)
-            repeat = None
-            if data is None and is_named(source):
-                repeat = command_line(
-                    strip_directories(repeat_command(str(source), scenario, overrides))
-                )
-            with document.locating():
-                result = run(
-                    scenario,
-                    folder,
-                    report_block,
-                    stopping=partial(listener.stopping, _STOPPING),
-                    repeat=repeat,
-                    notes=notes,
-                    warn=write_stderr,
-                    engine=engine,
-                )
+    status, listener = Status(), Listener(on_result)
+    frontend = Frontend(
+        lambda _: nullcontext(_RunStatus(status, listener)),
+        partial(listener.stopping, _STOPPING),
+        EngineChoice(workers=workers),
+    )
+    has_changes = bool(settings) or seed is not None or data is not None
+    with heartbeat(status):
+        if resume and is_named(source) and names_run(str(source), out, has_changes=has_changes):
+            _warn_of_unused_roles(roles)
+            result = resume_run(Path(str(source)), frontend)
+        else:
+            default = default_path(RUNS_FOLDER, _read_name(source, "scenario", settings))
+            with (
+                _choose_folder(out, default, resume=resume, has_frame=data is not None) as folder,
+                _discarding_unused_frame(folder, data),
+            ):
+                if out is not None and folder != out:
+                    taken, free = quote_word(str(out)), quote_word(str(folder))
+                    write_stderr(f"{taken} already exists; this run is in {free}")
+                document, overrides = _read_scenario(source, settings, data, roles, folder)
+                result = start_run(
+                    document,
+                    out if resume else folder,
+                    frontend,
+                    name=str(source) if data is None and is_named(source) else None,
+                    settings=overrides,
+                    seed=seed,
+                    resume=resume,
+                ).result
     if result.anchor_warning is not None:
         write_stderr(result.anchor_warning)
     if result.stopped_by is not None:
-        write_stderr(f"the partial run is in {quote_word(str(result.path))}")
+        write_stderr(_advise_resuming("run", result.path))
     listener.raise_if_failed()
     if result.stopped_by is not None:
         signal.raise_signal(result.stopped_by)
@@ -140,15 +149,14 @@ def run_study_from_source(
     options: dict[str, Any] = {"workers": workers}
     if isinstance(scheduler, str | Path):  # a Dask client has no command-line form
         options |= {"engine": "dask", "scheduler": scheduler}
-    default = default_path(STUDIES_FOLDER, _read_name(source, "study"))
+    default = default_path(STUDIES_FOLDER, _read_name(source, "study", settings))
     with (
         heartbeat(Status()) as status,
-        nullcontext(out) if out else _reserve_folder(None, default) as folder,
+        _choose_folder(out, default, resume=out is not None) as folder,
         _discarding_unused_frame(folder, data),
     ):
         document = read_python_source(source, "study", folder)
         overrides = to_cli_settings(settings, folder)
-        warn = cache(write_stderr)
         if data is None:
             _warn_of_unused_roles(roles)
             planned = plan_document(document, with_seed(overrides, seed))
@@ -166,8 +174,6 @@ def run_study_from_source(
             repeat = study_command(str(source), overrides, seed, **options)
         else:
             repeat = study_command(str(folder / STUDY_FILE), (), None, **options)
-        for note in planned.notes:
-            warn(note)
         try:
             with listener.stopping("stopping; finished work is saved") as stop:
                 results = run_study(
@@ -182,7 +188,7 @@ def run_study_from_source(
                     stopped=stop.asked,
                     repeat=repeat,
                     on_result=None if on_result is None else listener.tell,
-                    warn=warn,
+                    warn=write_stderr,
                 )
         except StudyInterruptedError:
             also = " and resume=True" if has_code else ""
@@ -210,18 +216,21 @@ def measure_tolerance_of_source(
     roles: Mapping[str, str | None],
 ) -> "FaultTolerance":
     """Measure a scenario's fault thresholds. `tclearn.threshold` describes the arguments."""
-    from tclearn.studies.running import STUDIES_FOLDER, StudyInterruptedError
-    from tclearn.studies.threshold.measuring import measure_tolerance
+    from tclearn.studies.running import StudyInterruptedError
+    from tclearn.studies.threshold.measuring import default_folder, measure_tolerance
 
     from .tolerance import ThresholdStatus, present_tolerance
 
-    default = STUDIES_FOLDER / f"{_read_name(source, 'scenario')}-threshold"
-    place = nullcontext(out or default) if resume else _reserve_folder(out, default)
-    with heartbeat(Status()) as status, place as folder, _discarding_unused_frame(folder, data):
-        document = read_python_source(source, "scenario", folder)
-        overrides = with_seed(to_cli_settings(settings, folder), seed)
-        warn = cache(write_stderr)
-        scenario, notes = _load_scenario(document, overrides, data, roles, folder)
+    default = default_folder(_read_name(source, "scenario", settings))
+    advise = partial(_advise_resuming, "threshold")
+    with (
+        heartbeat(Status()) as status,
+        _choose_folder(out, default, resume=resume) as folder,
+        _discarding_unused_frame(folder, data),
+    ):
+        document, overrides = _read_scenario(source, settings, data, roles, folder)
+        scenario = scenario_from(document, with_seed(overrides, seed))
+        notes = announce_notes(document, scenario, write_stderr)
         try:
             with (
                 document.locating(),
@@ -239,8 +248,8 @@ def measure_tolerance_of_source(
                     scheduler=scheduler,
                     progress=ThresholdStatus(status),
                     stopped=stop.asked,
-                    advise=_advise_resuming_threshold,
-                    warn=warn,
+                    advise=advise,
+                    warn=write_stderr,
                 ) as unwritten,
             ):
                 result = present_tolerance(unwritten)
@@ -250,27 +259,27 @@ def measure_tolerance_of_source(
             raise
     if stop.asked():
         write_stderr(repr(result))
-        write_stderr(_advise_resuming_threshold(result.path))
+        write_stderr(advise(result.path))
         signal.raise_signal(stop.signal() or signal.SIGINT)
     return result
 
 
-def _load_scenario(
-    document: Document,
-    settings: Sequence[str],
+def _read_scenario(
+    source: Source,
+    settings: Settings,
     data: "DataFrame | None",
     roles: Mapping[str, str | None],
     folder: Path,
-) -> tuple[Scenario, tuple[str, ...]]:
-    """Return the scenario and the notes already printed about it."""
+) -> tuple[Document, Sequence[str]]:
+    """Return what a command would have read. Source code and a frame are saved next to `folder`."""
+    document = read_python_source(source, "scenario", folder)
+    overrides = to_cli_settings(settings, folder)
     if data is None:
         _warn_of_unused_roles(roles)
-    else:
-        from tclearn.simulation.runs.writing.dataframe_input import use_frame  # loads pandas
+        return document, overrides
+    from tclearn.simulation.runs.writing.dataframe_input import use_frame  # loads pandas
 
-        settings = use_frame(document, data, folder, roles, settings)
-    scenario = scenario_from(document, settings)
-    return scenario, announce_notes(document, scenario, write_stderr)
+    return document, use_frame(document, data, folder, roles, overrides)
 
 
 @contextmanager
@@ -282,13 +291,19 @@ def _discarding_unused_frame(folder: Path, frame: "DataFrame | None") -> Iterato
     from tclearn.simulation.runs.writing.dataframe_input import iter_frame_files  # loads pandas
 
     new_file = next(file for file in iter_frame_files(folder) if not os.path.lexists(file))
+    before = _list_versions(folder)
     try:
         yield
     except BaseException:
         with suppress(OSError):
-            if not _is_occupied(folder):
+            if _list_versions(folder) == before:
                 new_file.unlink()
         raise
+
+
+def _list_versions(folder: Path) -> dict[Path, int]:
+    """The time at which each entry of a folder was last written; empty if there is no folder."""
+    return {path: path.lstat().st_mtime_ns for path in folder.glob("*")}
 
 
 def _warn_of_unused_roles(roles: Mapping[str, str | None]) -> None:
@@ -303,20 +318,30 @@ def _warn_of_unused_roles(roles: Mapping[str, str | None]) -> None:
             )
 
 
-def _read_name(source: Source, kind: Kind) -> str:
+def _read_name(source: Source, kind: Kind, settings: Settings) -> str:
     """Return the name of the scenario or study, which names the default folder of its results."""
     tree = source if isinstance(source, Mapping) else read_python_source(source, kind).tree
-    name = str(tree.get(kind))
+    if isinstance(settings, Mapping):
+        name = str({**tree, **settings}.get(kind))
+    else:
+        pairs = map(split_setting, [settings] if isinstance(settings, str) else settings)
+        renamings = [value.strip(" '\"") for key, _, value in pairs if key.strip() == kind]
+        name = renamings[-1] if renamings else str(tree.get(kind))
     return name if re.match(NAME_PATTERN, name) else UNNAMED
 
 
-def _advise_resuming_threshold(folder: Path) -> str:
-    return f"to resume, call threshold() again with out={str(folder)!r}, resume=True"
+def _advise_resuming(function: str, folder: Path) -> str:
+    return f"to resume, call {function}() again with out={str(folder)!r}, resume=True"
 
 
 @contextmanager
-def _reserve_folder(out: Path | None, default: Path, *, has_frame: bool = False) -> Iterator[Path]:
-    """Create and yield an output folder, so no other call uses it; remove it if left empty."""
+def _choose_folder(
+    out: Path | None, default: Path, *, resume: bool, has_frame: bool = False
+) -> Iterator[Path]:
+    """Yield the output folder. A new one is created, so no other call uses it, until left empty."""
+    if resume:
+        yield out or default
+        return
 
     def has_other_frame(path: Path) -> bool:
         return has_frame and os.path.lexists(f"{path}.csv")

@@ -66,10 +66,7 @@ def check(
 
     Exit status: 0 usable, 2 not usable or ambiguous.
     """
-    from tclearn.config.source import open_document
-    from tclearn.loading.data import check_data
-    from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data, is_data_file
-    from tclearn.loading.scenario import scenario_from
+    from tclearn.loading.data_check import inspect_data
     from tclearn.osutil.files import check_page, encode_page, write_patient_file
     from tclearn.reports.data.dictionary import as_json, check_parts
 
@@ -77,14 +74,7 @@ def check(
         check_page(html, "--html")
     with progress_bar() as bar:
         bar.step("reading the data")
-        if len(data) > 1 or is_data_file(data[0]):
-            result = inspect_data_file(data, overrides or ())
-        else:
-            document = open_document(data[0])
-            loaded = scenario_from(document, overrides or ())
-            with document.locating():
-                result = inspect_scenario_data(loaded)
-                check_data(loaded, lambda _: result.dataset)
+        result = inspect_data(data, overrides or ())
         parts = check_parts(result)
         if html is not None:
             from tclearn.reports.data.contact_sheet import render_contact_sheet

@@ -22,13 +22,7 @@ from tclearn.formatting.humanize import describe_sides, plural, shorten_names
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Paragraph, Part, Span, Table, Verbatim
 from tclearn.formatting.terminal import GAP
-from tclearn.loading.data_check import (
-    DataCheck,
-    inspect_data_file,
-    inspect_scenario_data,
-    is_data_file,
-)
-from tclearn.loading.scenario import load
+from tclearn.loading.data_check import DataCheck, inspect_data
 
 from .image_tables import image_figures, image_grids
 
@@ -125,14 +119,8 @@ def check_data_source(
         from tclearn.simulation.runs.writing.dataframe_input import check_frame
 
         return check_frame(data, named_roles, settings)
-    name = str(data)
     role_settings = (f"data.{role}={json.dumps(column)}" for role, column in named_roles.items())
-    settings = [*role_settings, *settings]
-    return (
-        inspect_data_file(name, settings)
-        if is_data_file(name)
-        else inspect_scenario_data(load(name, settings))
-    )
+    return inspect_data([str(data)], [*role_settings, *settings])
 
 
 def check_parts(check: DataCheck) -> Iterator[Part]:
