@@ -1,5 +1,7 @@
 """The typer application with all commands registered."""
 
+from tclearn.demonstrations.unlearning import commands as unlearning
+
 from .commands import (
     audit,
     catalog,
@@ -14,7 +16,6 @@ from .commands import (
     runs,
     studies,
     threshold,
-    unlearning,
     vault,
 )
 from .root import create_root_app

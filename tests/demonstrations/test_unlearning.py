@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tclearn.demonstrations.unlearning.measuring import estimate_excess, measure_unlearning
 from tclearn.fl.privacy.membership_inference import attack_auc
 from tclearn.loading.scenario import load
-from tclearn.studies.unlearning import estimate_excess, measure_unlearning
 
 pytestmark = pytest.mark.slow
 

@@ -25,7 +25,7 @@ def unlearning(
     document = open_document(scenario)
     loaded = scenario_from(document, overrides or ())
     with document.locating(), progress_bar() as bar:
-        from tclearn.reports.console.unlearning import unlearning_output
-        from tclearn.studies.unlearning import measure_unlearning  # loads torch
+        from .measuring import measure_unlearning  # loads torch
+        from .wording import unlearning_output
 
         return unlearning_output(measure_unlearning(loaded, seeds, bar.step))

@@ -4,7 +4,8 @@ from dataclasses import asdict
 
 from tclearn.formatting.humanize import percent, percent_of_one
 from tclearn.formatting.parts import Facts, Output, Table
-from tclearn.studies.unlearning import (
+
+from .measuring import (
     CONFIDENCE,
     POWER,
     RETRAINED,

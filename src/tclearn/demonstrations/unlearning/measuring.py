@@ -22,10 +22,9 @@ from tclearn.fl.models.model import from_bytes
 from tclearn.fl.privacy.membership_inference import attack_auc, patient_losses
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.learning.records.committed_data import CommittedData
-
-from .estimation.sides import compare
-from .execution.replication import learn_or_simulate
-from .statistics import mean_interval, t_quantile
+from tclearn.studies.estimation.sides import compare
+from tclearn.studies.execution.replication import learn_or_simulate
+from tclearn.studies.statistics import mean_interval, t_quantile
 
 CONFIDENCE: Final = 0.95
 POWER: Final = 0.8

@@ -1,0 +1,1 @@
+"""How much a model retains of patients who have withdrawn. Start with `measuring.py`."""
