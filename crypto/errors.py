@@ -60,9 +60,5 @@ class ChannelError(CryptoError):
     """An encrypted message, a handshake or a record is rejected, or a key is invalid."""
 
 
-class StepError(CryptoError):
-    """A certificate, key, batch of records or model fails a check in `crypto.pki`."""
-
-
 class EncryptedFileError(CryptoError):
     """An encrypted file fails to decrypt."""

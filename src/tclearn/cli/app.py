@@ -1,11 +1,11 @@
 """The typer application with all commands registered."""
 
+from tclearn.demonstrations.classical import commands as classical
 from tclearn.demonstrations.unlearning import commands as unlearning
 
 from .commands import (
     audit,
     catalog,
-    classical,
     data,
     explore,
     ledger,

@@ -19,8 +19,9 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
-from ..digest import digest
-from ..errors import StepError
+from tclearn.crypto.digest import digest
+
+from .errors import StepError
 
 VALIDITY: Final = timedelta(days=365)
 """The lifetime of a certificate."""

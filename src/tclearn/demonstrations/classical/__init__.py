@@ -9,35 +9,8 @@
 This hides records from eavesdroppers only: the learner sees them all. Each step has an
 elliptic-curve and a lattice suite, so that their costs can be compared.
 
+`parties.py` takes these steps while an attacker tampers with them, and `learning.py` trains on the
+records that arrive.
+
 Source: Macq et al., Cryptography for trusted artificial intelligence in medicine (2021).
 """
-
-from ..errors import StepError
-from .authority import (
-    Authority,
-    ClassicalSuite,
-    Identity,
-    certified_key,
-    create_authority,
-    issue,
-    read_certificate,
-)
-from .steps import Delivery, EncryptedBatch, SignedModel, check_model, deliver, receive, sign_model
-
-__all__ = [
-    "Authority",
-    "ClassicalSuite",
-    "Delivery",
-    "EncryptedBatch",
-    "Identity",
-    "SignedModel",
-    "StepError",
-    "certified_key",
-    "check_model",
-    "create_authority",
-    "deliver",
-    "issue",
-    "read_certificate",
-    "receive",
-    "sign_model",
-]

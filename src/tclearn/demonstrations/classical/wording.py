@@ -3,12 +3,13 @@
 from dataclasses import asdict
 from typing import Final
 
-from tclearn.crypto.pki import ClassicalSuite
 from tclearn.exit_status import choose_status
 from tclearn.formatting.humanize import percent, size
 from tclearn.formatting.parts import Facts, Output, Part, Table, bad, good
-from tclearn.studies.papers.classical import SOURCES, ClassicalRun
-from tclearn.studies.papers.six_steps import ClassicalStep
+
+from .authority import ClassicalSuite
+from .learning import SOURCES, ClassicalRun
+from .parties import ClassicalStep
 
 _SUITES: Final = {
     ClassicalSuite.CLASSICAL: "X25519, ECDSA P-256",

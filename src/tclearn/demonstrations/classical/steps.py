@@ -14,10 +14,11 @@ from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives import hpke
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from ..digest import Digest, sha256
-from ..encoding import encode
-from ..errors import StepError
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.encoding import encode
+
 from .authority import ClassicalSuite, Identity
+from .errors import StepError
 
 SESSION_KEY_SIZE: Final = 32
 """Bytes of a session key: AES-256."""

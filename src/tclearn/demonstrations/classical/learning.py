@@ -11,7 +11,6 @@ from typing import Final
 import numpy as np
 
 from tclearn.config.errors import ScenarioError
-from tclearn.crypto.pki import Delivery, StepError
 from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
@@ -20,7 +19,9 @@ from tclearn.fl.validation.validate import evaluate
 from tclearn.simulation.screening.people import ScreeningCohort
 from tclearn.simulation.screening.years import TRAINING
 
-from .six_steps import ClassicalStep, Parties
+from .errors import StepError
+from .parties import ClassicalStep, Parties
+from .steps import Delivery
 
 SOURCES: Final = tuple(f"source-{number}" for number in range(1, 6))
 """The data sources; tampering affects the last one."""

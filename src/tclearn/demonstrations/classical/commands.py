@@ -51,16 +51,17 @@ def classical(
     """
     from ssl import DER_cert_to_PEM_cert
 
-    from tclearn.crypto.pki import ClassicalSuite
     from tclearn.osutil.files import write_new
     from tclearn.simulation.screening.people import read_cohort, split_screening_cohort
+
+    from .authority import ClassicalSuite
 
     people = split_screening_cohort(read_cohort(cohort), seed)
     with progress_bar() as bar:
         bar.step("loading torch")
-        from tclearn.reports.console.classical import classical_output
-        from tclearn.studies.papers.classical import SOURCES, run_classical
-        from tclearn.studies.papers.six_steps import ClassicalStep, Parties
+        from .learning import SOURCES, run_classical
+        from .parties import ClassicalStep, Parties
+        from .wording import classical_output
 
         parties = Parties(ClassicalSuite(suite), SOURCES, seed, datetime.now(UTC))
         result = run_classical(

@@ -5,17 +5,19 @@ from typing import Any, NamedTuple
 import pytest
 
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.crypto.pki import (
+from tclearn.demonstrations.classical.authority import (
     Authority,
     ClassicalSuite,
-    Delivery,
     Identity,
-    StepError,
     certified_key,
-    check_model,
     create_authority,
-    deliver,
     issue,
+)
+from tclearn.demonstrations.classical.errors import StepError
+from tclearn.demonstrations.classical.steps import (
+    Delivery,
+    check_model,
+    deliver,
     receive,
     sign_model,
 )

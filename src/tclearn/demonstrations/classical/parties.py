@@ -12,9 +12,12 @@ from typing import Any, Final
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PublicKey
 
 from tclearn.config.rng import stream
-from tclearn.crypto import pki as classical
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.pki import ClassicalSuite, Delivery, Identity, SignedModel, StepError
+
+from . import authority, steps
+from .authority import ClassicalSuite, Identity
+from .errors import StepError
+from .steps import Delivery, SignedModel
 
 LEARNER: Final = "learner"
 
@@ -39,11 +42,11 @@ class Parties:
         self._suite, self._now = suite, now
         self._random = stream(seed, "six-steps")
         self._run = Digest(self._secret())
-        self._authority = classical.create_authority(suite, self._secret(), now)
+        self._authority = authority.create_authority(suite, self._secret(), now)
         self._signers = {name: self._identity(name) for name in (LEARNER, *sources)}
         self._decryption_key = suite.derive_decryption_key(self._secret())
         public_key = self._decryption_key.public_key()
-        self.broadcast = classical.issue(self._authority, LEARNER, public_key, now)
+        self.broadcast = authority.issue(self._authority, LEARNER, public_key, now)
         """Step I: the certificate of the key that session keys are encrypted to."""
 
     @property
@@ -63,7 +66,7 @@ class Parties:
         """
         certificate = self._impostor() if tampered is ClassicalStep.CERTIFICATE else self.broadcast
         key, signer = self._certified(LEARNER, certificate), self._signers[source]
-        return classical.deliver(self._suite, self._run, signer, key, self._secret(), batches)
+        return steps.deliver(self._suite, self._run, signer, key, self._secret(), batches)
 
     def receive(self, delivery: Delivery, tampered: ClassicalStep | None) -> tuple[bytes, ...]:
         """Run steps II to V at the learner; return the batches in plaintext.
@@ -80,12 +83,12 @@ class Parties:
             StepError: The user refuses the model.
         """
         learner = self._signers[LEARNER]
-        signed = classical.sign_model(self._suite, self._run, learner, model)
+        signed = steps.sign_model(self._suite, self._run, learner, model)
         if tampered is ClassicalStep.MODEL:  # another model, with a matching hash
             attacker = replace(learner, key=self._suite.signing_key(self._secret()))
-            signed = classical.sign_model(self._suite, self._run, attacker, _flip(model))
+            signed = steps.sign_model(self._suite, self._run, attacker, _flip(model))
         key = self._certified(LEARNER, learner.certificate)
-        classical.check_model(self._suite, self._run, signed, key)
+        steps.check_model(self._suite, self._run, signed, key)
         return signed
 
     def eavesdrop(self, delivery: Delivery, *, breaks_x25519: bool) -> tuple[bytes, ...]:
@@ -103,22 +106,22 @@ class Parties:
 
     def _decrypted(self, delivery: Delivery, key: Any) -> tuple[bytes, ...]:
         source_key = self._certified(delivery.source, self._signers[delivery.source].certificate)
-        return classical.receive(self._suite, self._run, delivery, key, source_key)
+        return steps.receive(self._suite, self._run, delivery, key, source_key)
 
     def _certified(self, name: str, certificate: bytes) -> Any:
         root = self._authority.identity.certificate
-        return classical.certified_key(root, certificate, name, self._now)
+        return authority.certified_key(root, certificate, name, self._now)
 
     def _identity(self, name: str) -> Identity:
         key = self._suite.signing_key(self._secret())
-        certificate = classical.issue(self._authority, name, key.public_key(), self._now)
+        certificate = authority.issue(self._authority, name, key.public_key(), self._now)
         return Identity(name, key, certificate)
 
     def _impostor(self) -> bytes:
         """A certificate in the learner's name for the attacker's key, from its own authority."""
-        authority = classical.create_authority(self._suite, self._secret(), self._now)
+        impostor = authority.create_authority(self._suite, self._secret(), self._now)
         key = self._suite.derive_decryption_key(self._secret())
-        return classical.issue(authority, LEARNER, key.public_key(), self._now)
+        return authority.issue(impostor, LEARNER, key.public_key(), self._now)
 
     def _secret(self) -> bytes:
         return self._random.bytes(32)
