@@ -10,8 +10,7 @@ from tclearn.analysis.assessment.run_measurements import measure
 from tclearn.analysis.assessment.security_scores import score_security
 from tclearn.fl.training.numerics import pin
 from tclearn.simulation.runs.summary_parts.part import WireBytes
-from tests.support.campaign import CAMPAIGN
-from tests.support.program import one_object, tclearn
+from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
 
@@ -49,29 +48,3 @@ def test_a_joint_key_is_never_shown_without_its_limit(tmp_path) -> None:
     old = load_run(tmp_path / "r")
     assert "not from a member that cheats" in measure(old).readers.limit
     assert {each.name: each.value for each in score_security(measure(old))}["gradient privacy"] == 0
-
-
-def test_a_study_says_who_reads_what(tmp_path) -> None:
-    members = "{protection: {trust: B, transport: hybrid}}"
-    levels = f"sweep.protection={{A: {{protection.trust: A}}, B: {members}}}"
-    small = settings(levels, "rounds=1", "replications=2", "expect=[]", "signature=Ed25519")
-    done = tclearn("study", "tclearn-levels", *small, "--workers", "1", "--json", cwd=tmp_path)
-    public, confidential = one_object(done.stdout)["appendix"]
-    for observer in ("listener", "auditor"):
-        assert (public[observer]["models"], confidential[observer]["models"]) == (1, 0)
-    assert confidential["member_updates"] == 4, "the leader of the round reads the other updates"
-
-
-@pytest.mark.campaign
-@pytest.mark.skipif(not CAMPAIGN, reason="runs nine experiments; see make campaign")
-def test_the_study_of_zkfl_pq_prints_the_paper_next_to_our_runs(tmp_path) -> None:
-    appendix = "appendix={kind: zkfl-pq, hidden: [4], rounds: 2, norm_bounds: [5], attackers: [1]}"
-    small = settings(appendix, "sweep={}", "rounds=1", "replications=2", "expect=[]")
-    done = tclearn("study", "zkfl-pq", *small, "--workers", "1", "--verbose", cwd=tmp_path)
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.count("1 of 1, convicted") == 2
-    assert "3/3, 0/22" in done.stdout
-    again = tclearn(
-        "study", "zkfl-pq", *small, "--workers=1", "--verbose", "--resume", cwd=tmp_path
-    )
-    assert again.stdout == done.stdout

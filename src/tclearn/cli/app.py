@@ -1,6 +1,7 @@
 """The typer application with all commands registered."""
 
 from tclearn.demonstrations.classical import commands as classical
+from tclearn.demonstrations.papers import commands as papers
 from tclearn.demonstrations.unlearning import commands as unlearning
 
 from .commands import (
@@ -10,7 +11,6 @@ from .commands import (
     explore,
     ledger,
     marks,
-    proof,
     quorums,
     reports,
     runs,
@@ -34,5 +34,5 @@ app.add_typer(marks.commands)
 app.add_typer(data.commands, name="data")
 app.add_typer(ledger.commands, name="ledger")
 app.add_typer(quorums.commands, name="quorums")
-app.add_typer(proof.commands, name="proof")
+app.add_typer(papers.commands, name="proof")
 app.add_typer(vault.commands, name="vault")

@@ -7,7 +7,6 @@ schedules its replications, and stores and summarises their results.
 The package is layered. Each part imports only the parts in the rows below it:
 
     threshold, reproducing   how many attackers a scenario tolerates; a replication as a scenario
-    papers                   demonstrations of the source articles, which a maintainer may ignore
     running                  runs a study from start to end
     scheduling, exports      sends batches of replications to workers; writes CSV and LaTeX
     results                  reads a finished study

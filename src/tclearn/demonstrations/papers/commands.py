@@ -21,6 +21,6 @@ def demo(
 
     Exit status: 0 every proof was judged correctly, 1 one was not.
     """
-    from .. import norm_proof
+    from . import norm_proof
 
     return norm_proof.demo(length, bound)

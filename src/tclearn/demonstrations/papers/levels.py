@@ -12,11 +12,11 @@ from tclearn.analysis.leakage.matrix import (
 from tclearn.analysis.replay.repetition import replay_in_scratch
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.reading.inputs import RunInputs
+from tclearn.studies.definition.family import Cell
+from tclearn.studies.definition.plan import StudyPlan
+from tclearn.studies.execution.cell import build_scenario
+from tclearn.studies.execution.task import replication_seed
 
-from ..definition.family import Cell
-from ..definition.plan import StudyPlan
-from ..execution.cell import build_scenario
-from ..execution.task import replication_seed
 from .appendix import Measurements
 
 

@@ -9,12 +9,13 @@ from tclearn.formatting.parts import Facts, Output, Part, Table, bold, dim
 from tclearn.simulation.runs.summary_parts.cheats import cheat_rows
 from tclearn.studies.definition.plan import StudyPlan
 from tclearn.studies.definition.schema import AppendixSection
-from tclearn.studies.papers import published_results as paper
-from tclearn.studies.papers.appendix import Measurements
-from tclearn.studies.papers.levels import ObservedCell, observe_cells
-from tclearn.studies.papers.published_crypto import ENCRYPTED
-from tclearn.studies.papers.published_protocol import Cheat, ServerRun
-from tclearn.studies.papers.zkfl_pq import AblationRow, OurRun, compare_with_paper
+
+from . import published_results as paper
+from .appendix import Measurements
+from .levels import ObservedCell, observe_cells
+from .published_crypto import ENCRYPTED
+from .published_protocol import Cheat, ServerRun
+from .zkfl_pq import AblationRow, OurRun, compare_with_paper
 
 
 def appendix_output(section: AppendixSection, plan: StudyPlan, saved: Measurements) -> Output:

@@ -15,8 +15,8 @@ from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.summary_parts.cheats import Cheats
 from tclearn.simulation.runs.writing.running import run
+from tclearn.studies.definition.schema import AppendixSection
 
-from ..definition.schema import AppendixSection
 from .appendix import Measurements
 from .published_protocol import SIGMA, Cheat, Experiment, ServerRun, run_published
 

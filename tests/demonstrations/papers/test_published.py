@@ -5,11 +5,11 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from tclearn.demonstrations.papers.appendix import Measurements
+from tclearn.demonstrations.papers.published_crypto import NormProof, encrypted_mean
+from tclearn.demonstrations.papers.published_protocol import Cheat, Experiment, run_published
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.studies.papers.appendix import Measurements
-from tclearn.studies.papers.published_crypto import NormProof, encrypted_mean
-from tclearn.studies.papers.published_protocol import Cheat, Experiment, run_published
 
 
 @pytest.fixture(scope="module")

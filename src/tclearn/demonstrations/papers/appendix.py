@@ -12,8 +12,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from tclearn.ledger.storage.durability import read_regular, replace_file
 from tclearn.osutil.files import cannot_write
-
-from ..storage.store import APPENDIX_FOLDER
+from tclearn.studies.storage.store import APPENDIX_FOLDER
 
 _SIZE_MAX: Final = 2**20
 

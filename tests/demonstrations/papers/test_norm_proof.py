@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from tclearn.cli import norm_proof
 from tclearn.cli_toolkit.output import show
+from tclearn.demonstrations.papers import norm_proof
 from tests.support.program import one_object, tclearn
 
 CHEATS = [
