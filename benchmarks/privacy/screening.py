@@ -11,13 +11,13 @@ from typing import Final
 
 import numpy as np
 
+from tclearn.demonstrations.screening.people import COHORTS, ScreeningCohort, split_screening_cohort
+from tclearn.demonstrations.screening.years import TRAINING
 from tclearn.fl.models.model import ModelSpec, as_tensors, initial_weights, logits
-from tclearn.fl.screening.scorer import build_scorer, scores
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
-from tclearn.simulation.screening.people import COHORTS, ScreeningCohort, split_screening_cohort
+from tclearn.simulation.screening.scorer import build_scorer, scores
 from tclearn.simulation.screening.trial import auc
-from tclearn.simulation.screening.years import TRAINING
 
 HIDDEN: Final = 16
 

@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 
 import tclearn
-from tclearn.simulation.screening.vault.volunteering import age_columns
+from tclearn.demonstrations.screening.vault.volunteering import age_columns
 from tests.support.places import ROOT
 from tests.support.program import called
 from tests.support.roles import ROLES

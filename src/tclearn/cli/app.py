@@ -2,6 +2,8 @@
 
 from tclearn.demonstrations.classical import commands as classical
 from tclearn.demonstrations.papers import commands as papers
+from tclearn.demonstrations.screening import commands as screening
+from tclearn.demonstrations.screening.vault import commands as vault
 from tclearn.demonstrations.unlearning import commands as unlearning
 
 from .commands import (
@@ -16,12 +18,12 @@ from .commands import (
     runs,
     studies,
     threshold,
-    vault,
 )
 from .root import create_root_app
 
 app = create_root_app()
 app.add_typer(runs.commands)
+app.add_typer(screening.commands)
 app.add_typer(audit.commands)
 app.add_typer(threshold.commands)
 app.add_typer(studies.commands)

@@ -52,8 +52,8 @@ def classical(
     from ssl import DER_cert_to_PEM_cert
 
     from tclearn.osutil.files import write_new
-    from tclearn.simulation.screening.people import read_cohort, split_screening_cohort
 
+    from ..screening.people import read_cohort, split_screening_cohort
     from .authority import ClassicalSuite
 
     people = split_screening_cohort(read_cohort(cohort), seed)

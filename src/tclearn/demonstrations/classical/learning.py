@@ -16,9 +16,9 @@ from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.validation.validate import evaluate
-from tclearn.simulation.screening.people import ScreeningCohort
-from tclearn.simulation.screening.years import TRAINING
 
+from ..screening.people import ScreeningCohort
+from ..screening.years import TRAINING
 from .errors import StepError
 from .parties import ClassicalStep, Parties
 from .steps import Delivery

@@ -36,7 +36,9 @@ from tclearn.fl.models.model import (
     read_model_spec,
     without_extras,
 )
-from tclearn.fl.screening.encrypted import (
+from tclearn.fl.tasks.ranking import auroc
+
+from .encrypted import (
     ScorerShape,
     decrypt_score,
     describe_scorer,
@@ -45,11 +47,9 @@ from tclearn.fl.screening.encrypted import (
     pack_model,
     screen,
 )
-from tclearn.fl.screening.knowledge import find_exposed
-from tclearn.fl.screening.scorer import Scorer, build_scorer, clip_and_add_bias, scores
-from tclearn.fl.tasks.ranking import auroc
-
+from .knowledge import find_exposed
 from .result import Arithmetic, Costs, Diagnoses, Screening
+from .scorer import Scorer, build_scorer, clip_and_add_bias, scores
 
 
 def screen_test_set(

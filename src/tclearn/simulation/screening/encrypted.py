@@ -22,9 +22,9 @@ from tclearn.crypto.homomorphic.ckks import (
     Encrypted,
     encrypt_to,
 )
+from tclearn.fl.data.dataset import Features
+from tclearn.fl.errors import SpecError
 
-from ..data.dataset import Features
-from ..errors import SpecError
 from .scorer import LIMIT, Scorer, clip_and_add_bias
 
 LINEAR: Final = CkksParameters(degree=4096, depth=1, scale_bits=30, integer_bits=8)

@@ -14,12 +14,12 @@ import pandas as pd
 import pytest
 
 import tclearn
-from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.knowledge import find_exposed
-from tclearn.fl.screening.vault import PARAMETERS, plaintexts
-from tclearn.simulation.screening.vault import files
-from tclearn.simulation.screening.vault.owner import VaultOwner
-from tclearn.simulation.screening.vault.store import Vault
+from tclearn.demonstrations.screening.vault import files
+from tclearn.demonstrations.screening.vault.errors import VaultError
+from tclearn.demonstrations.screening.vault.owner import VaultOwner
+from tclearn.demonstrations.screening.vault.scoring import PARAMETERS, plaintexts
+from tclearn.demonstrations.screening.vault.store import Vault
+from tclearn.simulation.screening.knowledge import find_exposed
 from tests.support.program import tclearn as program
 from tests.support.systems import split_command
 

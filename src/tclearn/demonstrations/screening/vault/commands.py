@@ -31,9 +31,9 @@ commands = group(
 @command(commands, "vault new cloud/anna --key anna/secret.key")
 def new(vault: VaultArgument, key: KeyOption) -> Output:
     """Owner: create an empty vault and its secret key."""
-    from tclearn.simulation.screening.vault.files import fingerprint
-    from tclearn.simulation.screening.vault.owner import create_vault, own_public_key
-    from tclearn.simulation.screening.vault.store import PUBLIC_KEY
+    from .files import fingerprint
+    from .owner import create_vault, own_public_key
+    from .store import PUBLIC_KEY
 
     store = create_vault(vault, key)
     return _facts(
@@ -73,10 +73,11 @@ def add(
 ) -> Output:
     """Owner: encrypt visits into a vault."""
     from tclearn.fl.readers.text import normalise_text
-    from tclearn.simulation.screening.vault.files import ModelFile, fingerprint, read
-    from tclearn.simulation.screening.vault.owner import VaultOwner
-    from tclearn.simulation.screening.vault.store import Vault
-    from tclearn.simulation.screening.vault.visits import read_visits
+
+    from .files import ModelFile, fingerprint, read
+    from .owner import VaultOwner
+    from .store import Vault
+    from .visits import read_visits
 
     declared = (declaration.partition("=") for declaration in category or ())
     categories = {
@@ -117,8 +118,9 @@ def model(
 ) -> Output:
     """Researcher: encrypt the model of a run for one vault."""
     from tclearn.osutil.files import write_new
-    from tclearn.simulation.runs.reading.vault_model import encrypt_run_model
-    from tclearn.simulation.screening.vault.files import PublicKeyFile, fingerprint, read, to_bytes
+
+    from .files import PublicKeyFile, fingerprint, read, to_bytes
+    from .researcher import encrypt_run_model
 
     with progress_bar() as bar:
         bar.step("loading and encrypting the model")
@@ -149,14 +151,15 @@ def screen(
 ) -> Output:
     """Cloud: apply an encrypted model to all visits, without a secret key."""
     from tclearn.osutil.files import write_new
-    from tclearn.simulation.screening.vault.files import ModelFile, fingerprint, read, to_bytes
-    from tclearn.simulation.screening.vault.store import Vault
+
+    from .files import ModelFile, fingerprint, read, to_bytes
+    from .store import Vault
 
     store = Vault(vault)
     with progress_bar() as bar:
         advance = partial(bar.advance, bar.add_task("screening", total=store.visit_count()))
         if model.is_dir():
-            from tclearn.simulation.runs.reading.vault_model import encrypt_run_model
+            from .researcher import encrypt_run_model
 
             encrypted, readers = encrypt_run_model(model, store.public_key), "anybody with the run"
         else:
@@ -179,10 +182,11 @@ def open_result(
     key: KeyOption,
 ) -> Output:
     """Owner: decrypt a result, rounded to whole percent, and classify each visit."""
-    from tclearn.fl.errors import VaultError
     from tclearn.simulation.runs.summary_parts.screening import describe_threshold
-    from tclearn.simulation.screening.vault.files import ResultFile, read
-    from tclearn.simulation.screening.vault.owner import VaultOwner
+
+    from .errors import VaultError
+    from .files import ResultFile, read
+    from .owner import VaultOwner
 
     result, owner = read(ResultFile, file), VaultOwner(key)
     misread = owner.explain_misread(result)
@@ -230,9 +234,10 @@ def volunteer(
     """Owner: release agreed columns for training, pseudonymised."""
     from tclearn.fl.readers.text import normalise_text
     from tclearn.osutil.files import write_patient_file
-    from tclearn.simulation.screening.vault import volunteering
-    from tclearn.simulation.screening.vault.owner import VaultOwner
-    from tclearn.simulation.screening.vault.store import Vault
+
+    from . import volunteering
+    from .owner import VaultOwner
+    from .store import Vault
 
     agreed, owner = _names(columns, "--columns"), VaultOwner(key)
     ages = volunteering.age_columns(agreed) if age is None else _names(age, "--age")
@@ -266,8 +271,8 @@ def remove(
     yes: Annotated[bool, typer.Option("--yes", help="Confirm the deletion.")] = False,
 ) -> Output:
     """Owner or cloud: delete a vault; this needs no key."""
-    from tclearn.fl.errors import VaultError
-    from tclearn.simulation.screening.vault.store import Vault
+    from .errors import VaultError
+    from .store import Vault
 
     store = Vault(vault)
     count = store.visit_count()

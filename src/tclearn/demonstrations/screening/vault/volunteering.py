@@ -13,9 +13,10 @@ from typing import Final
 
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.errors import VaultError
 from tclearn.fl.readers.cells import as_text
 from tclearn.fl.readers.text import csv_text, format_names, split_words
+
+from .errors import VaultError
 
 PATIENT: Final = "patient"
 BAND_YEARS: Final = 10

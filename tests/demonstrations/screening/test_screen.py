@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def one_vault(monkeypatch: pytest.MonkeyPatch) -> None:
     """Keep one vault and not three: each takes a third of a second."""
-    monkeypatch.setattr("tclearn.simulation.screening.years.PERSONS", 1)
+    monkeypatch.setattr("tclearn.demonstrations.screening.years.PERSONS", 1)
 
 
 @pytest.mark.parametrize(("cohort", "model"), [("breast-cancer", "mlp"), ("ageing", "logistic")])

@@ -4,10 +4,14 @@ import numpy as np
 import pytest
 
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
+from tclearn.demonstrations.screening.vault.scoring import PARAMETERS
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.models.model import ModelSpec, as_tensors, initial_weights, logits
-from tclearn.fl.screening.encrypted import (
+from tclearn.fl.training.kernel import train
+from tclearn.fl.training.numerics import pin
+from tclearn.fl.training.spec import TrainingSpec
+from tclearn.simulation.screening.encrypted import (
     LINEAR,
     SQUARES,
     decrypt_score,
@@ -17,12 +21,14 @@ from tclearn.fl.screening.encrypted import (
     pack_model,
     screen,
 )
-from tclearn.fl.screening.knowledge import find_exposed
-from tclearn.fl.screening.scorer import LIMIT, Scorer, build_scorer, clip_and_add_bias, scores
-from tclearn.fl.screening.vault import PARAMETERS
-from tclearn.fl.training.kernel import train
-from tclearn.fl.training.numerics import pin
-from tclearn.fl.training.spec import TrainingSpec
+from tclearn.simulation.screening.knowledge import find_exposed
+from tclearn.simulation.screening.scorer import (
+    LIMIT,
+    Scorer,
+    build_scorer,
+    clip_and_add_bias,
+    scores,
+)
 
 pin()
 CHANCE = np.random.default_rng(5)

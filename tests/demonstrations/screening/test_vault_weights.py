@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from tclearn.fl.screening.vault import ONE, fold_weights, model_columns
-from tclearn.simulation.screening.vault.visits import make_visit
+from tclearn.demonstrations.screening.vault.scoring import ONE, fold_weights, model_columns
+from tclearn.demonstrations.screening.vault.visits import make_visit
 
 pytestmark = pytest.mark.slow
 

@@ -18,9 +18,10 @@ from tclearn.config.schema.units import PPM
 from tclearn.crypto.digest import digest
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.errors import EncodingError
-from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.vault import Ciphertexts, ModelColumn
 from tclearn.osutil.files import read_input
+
+from .errors import VaultError
+from .scoring import Ciphertexts, ModelColumn
 
 FORMAT: Final = 1
 VISITS_MAX: Final = 1000

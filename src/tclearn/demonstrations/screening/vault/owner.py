@@ -13,12 +13,12 @@ from nacl.secret import Aead
 from tclearn.config.schema.units import PPM
 from tclearn.crypto.digest import digest
 from tclearn.crypto.homomorphic.ckks import CkksKey
-from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.vault import PARAMETERS, Term, encrypt_values
 from tclearn.ledger.storage.durability import replace_file
 from tclearn.osutil.files import check_new, write_new
 
+from .errors import VaultError
 from .files import VISITS_MAX, PublicKeyFile, ResultFile, SecretKeyFile, VisitFile, read, to_bytes
+from .scoring import PARAMETERS, Term, encrypt_values
 from .store import PUBLIC_KEY, Vault
 
 _PADDING_BYTES: Final = 2**14

@@ -18,16 +18,16 @@ from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.osutil.files import write_patient_file
+from tclearn.simulation.runs.reading.chain import open_chain
+from tclearn.simulation.runs.reading.cohort import split_as_recorded
+from tclearn.simulation.runs.reading.models import recorded_cut_off, recorded_model
+from tclearn.simulation.runs.reading.scenario_check import check_committed
+from tclearn.simulation.runs.stored.recorded import locate_run_data, read_run_scenario
+from tclearn.simulation.screening.result import Screening
+from tclearn.simulation.screening.trial import sample_rows, screen_cohort, screen_test_set
 
-from ...screening.people import joined_table, read_cohort, split_screening_cohort
-from ...screening.result import Screening
-from ...screening.trial import sample_rows, screen_cohort, screen_test_set
-from ...screening.years import TRAINING, run_vault_trial
-from ..stored.recorded import locate_run_data, read_run_scenario
-from .chain import open_chain
-from .cohort import split_as_recorded
-from .models import recorded_cut_off, recorded_model
-from .scenario_check import check_committed
+from .people import joined_table, read_cohort, split_screening_cohort
+from .years import TRAINING, run_vault_trial
 
 KINDS: Final[Mapping[str, tuple[int, ...]]] = {"logistic": (), "mlp": (16,)}
 """The models that are trained here, by their hidden units."""

@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, EvaluationKeys
-from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.vault import PARAMETERS, Ciphertexts, respell_categories, score_visits
 
+from .errors import VaultError
 from .files import ModelFile, PublicKeyFile, ResultFile, VisitFile, read
+from .scoring import PARAMETERS, Ciphertexts, respell_categories, score_visits
 
 PUBLIC_KEY: Final = "public.key"
 

@@ -24,11 +24,12 @@ from tclearn.crypto.homomorphic.ckks import (
     Encrypted,
     encrypt_to,
 )
+from tclearn.fl.errors import DataError
+from tclearn.fl.readers.codes import match_categories
+from tclearn.fl.readers.missing_values import MissingValues
+from tclearn.fl.readers.rules import ColumnRule, DateOrder
 
-from ..errors import DataError, VaultError
-from ..readers.codes import match_categories
-from ..readers.missing_values import MissingValues
-from ..readers.rules import ColumnRule, DateOrder
+from .errors import VaultError
 
 PARAMETERS: Final = CkksParameters(degree=8192, depth=1, scale_bits=40, integer_bits=20)
 TERMS_MAX: Final = 241

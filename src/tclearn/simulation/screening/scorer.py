@@ -13,9 +13,9 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..data.dataset import Features
-from ..errors import SpecError
-from ..models.model import ModelSpec, Weights
+from tclearn.fl.data.dataset import Features
+from tclearn.fl.errors import SpecError
+from tclearn.fl.models.model import ModelSpec, Weights
 
 LIMIT: Final = 10.0
 """Features are clipped to this many standard deviations, so that no result overflows."""

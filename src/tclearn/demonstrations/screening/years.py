@@ -15,15 +15,21 @@ from tclearn.crypto.homomorphic.ckks import CkksKey
 from tclearn.fl.data import Samples
 from tclearn.fl.data.dataset import Features
 from tclearn.fl.models.model import ModelSpec, initial_weights
-from tclearn.fl.screening.knowledge import find_exposed
-from tclearn.fl.screening.scorer import Floats, Scorer, build_scorer, clip_and_add_bias, scores
-from tclearn.fl.screening.vault import ONE, PARAMETERS, Term, encrypt_weights, plaintexts
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.spec import TrainingSpec
+from tclearn.simulation.screening.knowledge import find_exposed
+from tclearn.simulation.screening.scorer import (
+    Floats,
+    Scorer,
+    build_scorer,
+    clip_and_add_bias,
+    scores,
+)
 
 from .people import ScreeningCohort
 from .vault.files import ModelFile, ResultFile, SecretKeyFile, read, to_bytes
 from .vault.owner import VaultOwner, Visit, create_vault
+from .vault.scoring import ONE, PARAMETERS, Term, encrypt_weights, plaintexts
 from .vault.store import Vault
 
 TRAINING: Final = TrainingSpec(epochs=20, batch_size=16, learning_rate=0.05)

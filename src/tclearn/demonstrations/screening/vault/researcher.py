@@ -8,13 +8,13 @@ from pathlib import Path
 from tclearn.config.schema.models import LogisticModel
 from tclearn.config.schema.units import PPM
 from tclearn.fl.data.rare_categories import describe_disclosure
-from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.vault import encrypt_weights, fold_weights, model_columns
 from tclearn.osutil.signals import write_stderr
+from tclearn.simulation.runs.reading.models import recorded_cut_off
+from tclearn.simulation.runs.reading.results import load_run
 
-from ...screening.vault.files import ModelFile, PublicKeyFile
-from .models import recorded_cut_off
-from .results import load_run
+from .errors import VaultError
+from .files import ModelFile, PublicKeyFile
+from .scoring import encrypt_weights, fold_weights, model_columns
 
 
 def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.errors import DataError, VaultError
+from tclearn.fl.errors import DataError
 from tclearn.fl.readers.cells import text_at
 from tclearn.fl.readers.codes import match_categories
 from tclearn.fl.readers.measurements import read_measurements
@@ -17,10 +17,11 @@ from tclearn.fl.readers.numbers import infer_decimal_separator
 from tclearn.fl.readers.rules import ColumnRule, DecimalSeparator
 from tclearn.fl.readers.table import Table, is_text
 from tclearn.fl.readers.text import format_names, normalise_text, quote_cell
-from tclearn.fl.screening.vault import VALUE_MAX, ModelColumn, Term
 
+from .errors import VaultError
 from .files import VISITS_MAX
 from .owner import Visit
+from .scoring import VALUE_MAX, ModelColumn, Term
 
 
 def read_visits(
