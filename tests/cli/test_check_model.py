@@ -8,8 +8,8 @@ import pytest
 from safetensors.torch import load, save
 
 import tclearn as api
-from tclearn.analysis.watermarking.cards import CARD_KIND, card_path
-from tclearn.analysis.watermarking.statements import sign_statement
+from tclearn.analysis.exporting.cards import CARD_KIND, card_path
+from tclearn.analysis.exporting.statements import sign_statement
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.storage.segments import read_records
 from tclearn.simulation.coalition.keys import voting_key

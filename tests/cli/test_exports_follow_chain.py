@@ -4,8 +4,9 @@ import pytest
 import torch
 
 import tclearn as api
+from tclearn.analysis.exporting import models as exporting
+from tclearn.analysis.exporting.signers import Signer
 from tclearn.analysis.watermarking import models
-from tclearn.analysis.watermarking.signers import Signer
 from tclearn.fl.data import samples_digest
 from tclearn.fl.models.model import as_tensors, logits
 from tclearn.ledger.format.notice import MembershipNotice
@@ -67,7 +68,7 @@ def test_a_replaced_key_signs_nothing_and_its_cards_are_not_authentic(tmp_path, 
 
     scenario = api.load_run(tmp_path / "run").scenario
     thief = Signer("hospital-1", voting_key(scenario, scenario.seed, "hospital-1"))
-    monkeypatch.setattr(models, "choose_signer", lambda *_: thief)
+    monkeypatch.setattr(exporting, "choose_signer", lambda *_: thief)
     result(call("export-model run --for hospital-3 --out stolen --json"))
     assert call(f"check-model stolen {GENESIS}").returncode == 1
     # Release 0.8.0 signed the register with that key, and its registers still open.
@@ -80,7 +81,7 @@ def test_a_card_with_a_rotated_key_stays_authentic(tmp_path, monkeypatch):
     call = make_run(tmp_path, rotate, "{kind: replace, hospital: 2, from_round: 3}")
     scenario = api.load_run(tmp_path / "run").scenario
     founder = Signer("hospital-1", voting_key(scenario, scenario.seed, "hospital-1"))
-    monkeypatch.setattr(models, "choose_signer", lambda *_: founder)
+    monkeypatch.setattr(exporting, "choose_signer", lambda *_: founder)
     result(call("export-model run --json"))
     done = call(f"check-model run.safetensors {GENESIS} --json")
     assert (result(done)["signer"], "rotated" in done.stderr) == ("hospital-1", True)

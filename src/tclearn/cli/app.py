@@ -11,6 +11,7 @@ from .commands import (
     catalog,
     data,
     explore,
+    exports,
     ledger,
     marks,
     quorums,
@@ -32,7 +33,8 @@ app.add_typer(unlearning.commands)
 app.add_typer(reports.commands)
 app.add_typer(classical.commands)
 app.add_typer(catalog.commands)
-app.add_typer(marks.commands)
+app.add_typer(exports.commands)
+app.add_typer(marks.commands, name="watermark")
 app.add_typer(data.commands, name="data")
 app.add_typer(ledger.commands, name="ledger")
 app.add_typer(quorums.commands, name="quorums")

@@ -99,3 +99,4 @@ DecimalOption = Annotated[
     Literal[".", ","] | None,
     typer.Option(metavar="SIGN", help="The decimal separator, if the table is ambiguous."),
 ]
+ModelArgument = Annotated[Path, typer.Argument(metavar="MODEL", help="A safetensors file.")]

@@ -13,13 +13,13 @@ from tclearn.fl.watermarking.learnable import trace_training
 from tclearn.fl.watermarking.signs import Match
 from tclearn.fl.watermarking.tables import trace_table
 
-from .cards import load
 from .data_files import (
     find_images,
     is_arrays,
     read_cells,
 )
 from .errors import MarkError
+from .suspects import load
 
 PROBES_MAX: Final = 1000
 """The maximum number of images used to probe a model."""

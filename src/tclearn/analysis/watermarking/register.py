@@ -19,9 +19,10 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.durability import is_absent, open_regular, replace_file
 
+from ..exporting.errors import ExportError
+from ..exporting.signers import Signer, list_keys
+from ..exporting.statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement
 from .errors import MarkError
-from .signers import Signer, list_keys
-from .statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement
 
 MARKS_FOLDER: Final = "marks"
 """The folder of a run that contains the register and the fingerprint key."""
@@ -102,7 +103,7 @@ def _read(run: Path, chain: ChainState) -> tuple[tuple[Registration, ...], bytes
             while line := file.readline(STATEMENT_SIZE_MAX):
                 try:
                     entries.append(_parse_registration(line, len(entries) + 1, last, chain))
-                except MarkError as error:
+                except (ExportError, MarkError) as error:
                     raise MarkError(f"{path}:{len(entries) + 1}: {error}") from None
                 last, lines = sha256(line), lines + line
     except OSError as error:

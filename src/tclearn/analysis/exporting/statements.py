@@ -15,7 +15,7 @@ from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey, sign, verify
 
-from .errors import MarkError
+from .errors import ExportError
 
 STATEMENT_SIZE_MAX: Final = 2**26
 """Bytes of the longest envelope: the card of a model for large images describes every pixel."""
@@ -66,7 +66,7 @@ def sign_statement(
     }
     line = json.dumps(envelope, separators=(",", ":")).encode() + b"\n"
     if len(line) > STATEMENT_SIZE_MAX:
-        raise MarkError(
+        raise ExportError(
             f"a signed statement has at most {STATEMENT_SIZE_MAX} bytes, not {len(line)}"
         )
     return line
@@ -78,21 +78,21 @@ def verify_statement(
     """Verify a statement of the given kind; `keys` has those of each signer, the newest first.
 
     Raises:
-        MarkError: The statement is malformed, of another kind, or not signed by a member.
+        ExportError: The statement is malformed, of another kind, or not signed by a member.
     """
     try:
         payload, node, signature = _unpack_envelope(data)
     except ValueError, KeyError, TypeError, RecursionError:
-        raise MarkError("expected a signed statement, found something else") from None
+        raise ExportError("expected a signed statement, found something else") from None
     if node not in keys:
-        raise MarkError(f"signed by {node[:64]!r}, which is not a member of the coalition")
+        raise ExportError(f"signed by {node[:64]!r}, which is not a member of the coalition")
     key = next((key for key in keys[NodeId(node)] if _is_signed(payload, signature, key)), None)
     if key is None:
-        raise MarkError(f"the signature of {node} does not verify")
+        raise ExportError(f"the signature of {node} does not verify")
     try:  # a member signed the payload, but it may still be malformed
         subject, predicate = _read(payload, kind)
     except ValueError, KeyError, TypeError, RecursionError:
-        raise MarkError(f"{node} signed something other than a statement {kind}") from None
+        raise ExportError(f"{node} signed something other than a statement {kind}") from None
     return VerifiedStatement(NodeId(node), subject, predicate, key)
 
 

@@ -1,7 +1,7 @@
 """Exported models with a signed provenance card, which is verified when they are read.
 
 The recorded model is never changed, because training continues from it. A member's copy differs
-from it by that member's fingerprint (`fl.watermarking.fingerprint`).
+from it by that member's fingerprint.
 """
 
 from collections.abc import Mapping
@@ -15,11 +15,9 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import TensorFileError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import read_tensors, tensor_digest
-from tclearn.fl.errors import WeightsError
 from tclearn.fl.models.batch_norm import as_state, is_log_variance
 from tclearn.fl.models.frozen import digest_frozen_tensors
-from tclearn.fl.models.model import ModelSpec, Weights, read_model_spec, to_bytes, without_extras
-from tclearn.fl.watermarking.weight_import import import_weights
+from tclearn.fl.models.model import without_extras
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.errors import BlobError, StoreError
 from tclearn.ledger.evidence.reading import read_trusted_chain, read_trusted_state
@@ -28,7 +26,7 @@ from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, BlobStore
 from tclearn.ledger.storage.durability import read_regular
 from tclearn.simulation.runs.reading.models import RecordedModel
 
-from .errors import CardError, MarkError
+from .errors import CardError, ExportError
 from .signers import Signer, is_key_lost, list_keys
 from .statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement
 
@@ -36,15 +34,6 @@ CARD_KIND: Final = "urn:tclearn:model-card:v1"
 CARD_SUFFIX: Final = ".card.json"
 """The suffix of the card, which is stored next to its model."""
 _VARIANCE_ROUNDING: Final = 1e-6
-
-
-@dataclass(frozen=True, slots=True)
-class SuspectModel:
-    """A model read from a file of unknown origin, such as a leaked copy."""
-
-    spec: ModelSpec
-    weights: Weights
-    """The model's parameters."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,24 +88,12 @@ def sign_model_card(
     return sign_statement(CARD_KIND, digests, predicate, signer.node, signer.key)
 
 
-def load(path: Path) -> SuspectModel:
-    """Read a model in any form that `weight_import` knows, without checking its origin.
-
-    Raises:
-        MarkError: The file cannot be read, or contains no model.
-    """
-    try:
-        weights = import_weights(_read(path))
-        return SuspectModel(read_model_spec(to_bytes(weights)), weights)
-    except WeightsError as error:
-        raise MarkError(f"{path} contains no model: {error}") from None
-
-
-def _read(path: Path) -> bytes:
+def read_model_file(path: Path) -> bytes:
+    """The bytes of a model's file; an `ExportError` if it cannot be read."""
     try:
         return read_regular(path, BLOB_SIZE_MAX)
     except OSError as error:
-        raise MarkError(f"cannot read {path}: {error.strerror}") from None
+        raise ExportError(f"cannot read {path}: {error.strerror}") from None
 
 
 def verify_card(path: Path, ledger: Path) -> Card:
@@ -128,24 +105,24 @@ def verify_card(path: Path, ledger: Path) -> Card:
 
     Raises:
         CardError: The card is forged, has a lost key, or belongs to another file, chain or model.
-        MarkError: A file cannot be read.
+        ExportError: A file cannot be read.
         StoreError: The ledger cannot be read.
     """
     chain = read_trusted_chain(ledger)
-    card, file = card_path(path), _read(path)
+    card, file = card_path(path), read_model_file(path)
     if path.suffix == ".onnx" and not card.exists():  # one card covers both files of an export
         card = card_path(path.with_suffix(".safetensors"))
     try:
         data = read_regular(card, STATEMENT_SIZE_MAX)
     except OSError as error:
-        raise MarkError(
+        raise ExportError(
             f"cannot read {card}, the card of the model: {error.strerror}; tclearn export-model "
             "writes both"
         ) from None
     keys = list_keys(chain)
     try:
         statement = verify_statement(data, CARD_KIND, keys)
-    except MarkError as error:
+    except ExportError as error:
         raise CardError(f"{card}: {error}") from None
     signer, subject, predicate = statement.signer, statement.subject, statement.predicate
     # A card has no date, so a thief could have signed it after the key was replaced.

@@ -36,7 +36,7 @@ from tclearn.simulation.runs.reading.models import (
 from tclearn.simulation.runs.stored.preprocessing_file import read_cut_off
 from tclearn.simulation.runs.stored.recorded import locate_run_data
 
-from .errors import MarkError
+from .errors import ExportError
 
 OWN_UNIT: Final = "each target in its own unit"
 """What the ONNX graph of a regression returns."""
@@ -137,7 +137,7 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | No
     """Return a model of a run as ONNX, beginning with its preprocessing if that is known.
 
     Raises:
-        MarkError: The libraries are not installed, or the graph would not be the model.
+        ExportError: The libraries are not installed, or the graph would not be the model.
         DataMismatchError: The model is user code, and running it was not allowed.
     """
     pin()
@@ -159,8 +159,8 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, inputs: ModelInputs | No
     except SpecError as error:
         if isinstance(section := scenario.model, ModuleModel) and error.__cause__:
             code = load_plugin(f"{section.file}:{section.name}", repeatable=False)
-            raise MarkError(f"{code.place_of(error.__cause__)}: {error}") from None
-        raise MarkError(str(error)) from None
+            raise ExportError(f"{code.place_of(error.__cause__)}: {error}") from None
+        raise ExportError(str(error)) from None
     if obstacle is not None:
         write_stderr(f"the ONNX graph was not tested: {obstacle}")
     return graph
@@ -175,4 +175,4 @@ def _rebuild(
         return spec, draw_features(spec.input_count)
     if inputs is not None:
         return rebuild_net(scenario, run, inputs)
-    raise MarkError(f"the data of {run} were not found, and the model depends on their format")
+    raise ExportError(f"the data of {run} were not found, and the model depends on their format")

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from tclearn.config.scenario import Scenario
-from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey
 from tclearn.ledger.audit.reference import Reference
 from tclearn.ledger.state import ChainState
@@ -12,7 +12,7 @@ from tclearn.simulation.coalition.keys import derive_later_keys, voting_key
 from tclearn.simulation.runs.reading.models import read_end
 from tclearn.simulation.runs.stored.secret_file import read_secret
 
-from .errors import MarkError
+from .errors import ExportError
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ def find_signer(reference: Reference, scenario: Scenario, node: NodeId) -> Signe
     """Derive the key with which a member votes at the end of the chain.
 
     Raises:
-        MarkError: The secret of the run does not give that key.
+        ExportError: The secret of the run does not give that key.
     """
     end = read_end(reference)
     stored = read_secret(reference.run, scenario, end.genesis)
@@ -67,17 +67,4 @@ def find_signer(reference: Reference, scenario: Scenario, node: NodeId) -> Signe
     for key in (voting_key(scenario, secret, node), *rotated_keys):
         if key.public_key == end.members.nodes[node]:
             return Signer(node, key)
-    raise MarkError(f"{reference.run} does not hold the key with which {node} votes at its end")
-
-
-def require_member(name: str, end: ChainState) -> NodeId:
-    """Return a member at the end of a chain by name.
-
-    Raises:
-        MarkError: No member has that name.
-    """
-    if name not in end.members.nodes:
-        status = "has left the coalition" if name in list_keys(end) else "is not a member"
-        members = ", ".join(sorted(end.members.nodes, key=natural_sort_key))
-        raise MarkError(f"{name} {status}; members are {members}")
-    return NodeId(name)
+    raise ExportError(f"{reference.run} does not hold the key with which {node} votes at its end")

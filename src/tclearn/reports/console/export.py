@@ -1,0 +1,41 @@
+"""What an exported model takes and returns, as lines of text."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from tclearn.simulation.runs.summary_parts.performance import describe_cut_off
+
+
+def cut_off_facts(
+    cut_off: Mapping[str, Any] | None, preprocessing: Mapping[str, Any] | None
+) -> list[tuple[str, str]]:
+    """Describe the cut-off of an exported model of two classes."""
+    if cut_off is not None:
+        above = describe_cut_off(cut_off["probability"])
+        return [("cut-off", f"{cut_off['positive']} above the {above}")]
+    if preprocessing is not None and len(preprocessing["classes"]) == 2:
+        needs = "that needs the data of the run, and --allow-code for a custom model"
+        return [("cut-off", f"none was chosen on G; {needs}")]
+    return []
+
+
+def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]]:
+    """Describe the input and output of an exported model."""
+    if preprocessing is None:
+        return [("input", "unknown: the data of the run were not found, so nothing is scaled")]
+    shape = preprocessing["image_shape"]
+    count = len(preprocessing["columns"])
+    columns = (
+        f"{'time series' if len(shape) == 2 else 'images'} of {' x '.join(map(str, shape))}, "
+        "channels first, flattened"
+        if shape
+        else f"{count} columns"
+    )
+    classes = preprocessing["classes"]
+    outputs = preprocessing["outputs"]
+    size = " x ".join(map(str, outputs["shape"]))
+    output = f"{outputs['task']}, {size} per row: {outputs['meaning']}"
+    return [
+        ("input", f"{columns}; the card and --json give order and preprocessing"),
+        ("output", f"scores for {', '.join(classes)}" if classes else output),
+    ]
