@@ -21,6 +21,9 @@ from scipy.fft import dctn, idctn
 from scipy.special import ndtri
 
 from tclearn.crypto.digest import digest
+from tclearn.demonstrations.watermarks.methods.images import Images, mark_images, trace_images
+from tclearn.demonstrations.watermarks.methods.signs import ALPHA, Floats
+from tclearn.demonstrations.watermarks.methods.tables import mark_table, trace_table
 from tclearn.fl.data import Samples, breast_cancer
 from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.models.model import ModelSpec, initial_weights
@@ -28,9 +31,6 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validation.validate import evaluate
-from tclearn.fl.watermarking.images import Images, mark_images, trace_images
-from tclearn.fl.watermarking.signs import ALPHA, Floats
-from tclearn.fl.watermarking.tables import mark_table, trace_table
 from tclearn.reports.charts.chart import ChartAxis, Line, LineChart
 from tclearn.reports.charts.palette import SERIES
 from tclearn.reports.drawing import write_figures

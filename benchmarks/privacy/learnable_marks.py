@@ -15,6 +15,8 @@ from typing import Final, Literal
 import numpy as np
 
 from tclearn.crypto.digest import digest
+from tclearn.demonstrations.watermarks.methods.images import Images
+from tclearn.demonstrations.watermarks.methods.learnable import mark_learnably, trace_training
 from tclearn.fl.data import Samples
 from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.data.dataset import Labels
@@ -22,8 +24,6 @@ from tclearn.fl.models.model import ModelSpec, Weights, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.watermarking.images import Images
-from tclearn.fl.watermarking.learnable import mark_learnably, trace_training
 
 NAMES: Final = tuple(f"destination-{number}" for number in range(1, 17))
 IMAGES: Final = 2000

@@ -18,16 +18,21 @@ import torch
 
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.demonstrations.watermarks.methods.alignment import align_units
+from tclearn.demonstrations.watermarks.methods.fingerprint import add_fingerprint, trace
+from tclearn.demonstrations.watermarks.methods.ownership import (
+    BIT_COUNT,
+    embed,
+    extract,
+    marked_layer,
+)
+from tclearn.demonstrations.watermarks.methods.signs import ALPHA, significant_matches
 from tclearn.fl.data import Iid, Samples, breast_cancer
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, parameter_count
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validation.validate import evaluate
-from tclearn.fl.watermarking.alignment import align_units
-from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
-from tclearn.fl.watermarking.ownership import BIT_COUNT, embed, extract, marked_layer
-from tclearn.fl.watermarking.signs import ALPHA, significant_matches
 from tclearn.reports.charts.chart import ChartAxis, Line, LineChart
 from tclearn.reports.charts.palette import SERIES
 from tclearn.reports.drawing import write_figures

@@ -6,7 +6,7 @@ import torch
 import tclearn as api
 from tclearn.analysis.exporting import models as exporting
 from tclearn.analysis.exporting.signers import Signer
-from tclearn.analysis.watermarking import models
+from tclearn.demonstrations.watermarks import models
 from tclearn.fl.data import samples_digest
 from tclearn.fl.models.model import as_tensors, logits
 from tclearn.ledger.format.notice import MembershipNotice

@@ -3,12 +3,12 @@
 import numpy as np
 import torch
 
+from tclearn.demonstrations.watermarks.methods.images import Images
 from tclearn.fl.data import Iid, Samples, breast_cancer
 from tclearn.fl.defences.admission import Admission
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.watermarking.images import Images
 from tests.support.one_call import split
 from tests.support.places import SHARED
 

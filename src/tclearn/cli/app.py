@@ -5,6 +5,8 @@ from tclearn.demonstrations.papers import commands as papers
 from tclearn.demonstrations.screening import commands as screening
 from tclearn.demonstrations.screening.vault import commands as vault
 from tclearn.demonstrations.unlearning import commands as unlearning
+from tclearn.demonstrations.watermarks import commands as watermarks
+from tclearn.demonstrations.watermarks import data_commands as data_marks
 
 from .commands import (
     audit,
@@ -13,7 +15,6 @@ from .commands import (
     explore,
     exports,
     ledger,
-    marks,
     quorums,
     reports,
     runs,
@@ -21,6 +22,8 @@ from .commands import (
     threshold,
 )
 from .root import create_root_app
+
+data.commands.add_typer(data_marks.commands)
 
 app = create_root_app()
 app.add_typer(runs.commands)
@@ -34,7 +37,7 @@ app.add_typer(reports.commands)
 app.add_typer(classical.commands)
 app.add_typer(catalog.commands)
 app.add_typer(exports.commands)
-app.add_typer(marks.commands, name="watermark")
+app.add_typer(watermarks.commands, name="watermark")
 app.add_typer(data.commands, name="data")
 app.add_typer(ledger.commands, name="ledger")
 app.add_typer(quorums.commands, name="quorums")

@@ -48,7 +48,7 @@ def export_model(
     if member is None:
         export, registration = models.export_model(plan), None
     else:
-        from tclearn.analysis.watermarking.models import export_copy
+        from tclearn.demonstrations.watermarks.models import export_copy
 
         export, entry = export_copy(plan, member)
         registration = entry.number

@@ -15,8 +15,8 @@ from typing import Final
 import torch
 
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.models.model import Weights, flatten
 
-from ..models.model import Weights, flatten
 from .signs import Match, match, signs
 
 STRENGTH: Final = 0.1

@@ -8,10 +8,6 @@ import numpy as np
 
 from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.readers.rules import DecimalSeparator
-from tclearn.fl.watermarking.images import trace_images
-from tclearn.fl.watermarking.learnable import trace_training
-from tclearn.fl.watermarking.signs import Match
-from tclearn.fl.watermarking.tables import trace_table
 
 from .data_files import (
     find_images,
@@ -19,6 +15,10 @@ from .data_files import (
     read_cells,
 )
 from .errors import MarkError
+from .methods.images import trace_images
+from .methods.learnable import trace_training
+from .methods.signs import Match
+from .methods.tables import trace_table
 from .suspects import load
 
 PROBES_MAX: Final = 1000

@@ -10,7 +10,7 @@ import itertools
 import torch
 from scipy.optimize import linear_sum_assignment
 
-from ..models.model import Weights
+from tclearn.fl.models.model import Weights
 
 
 def align_units(original: Weights, suspect: Weights) -> Weights:

@@ -15,7 +15,8 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..errors import DataError
+from tclearn.fl.errors import DataError
+
 from .signs import Floats, Match, match, signs
 
 Images = NDArray[np.uint8]

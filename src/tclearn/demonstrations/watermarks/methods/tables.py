@@ -16,7 +16,8 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial import cKDTree
 
-from ..errors import DataError
+from tclearn.fl.errors import DataError
+
 from .signs import Floats, Match, match, signs
 
 STRENGTH: Final = 0.05

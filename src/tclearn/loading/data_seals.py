@@ -1,7 +1,11 @@
-"""Data files with detached signatures: their rows, and which of them were changed."""
+"""Seals of data files, which `tclearn data seal` makes and a run checks before it trains.
+
+A seal is a detached signature, stored next to its file. It covers a Merkle root over the rows, so
+it also identifies the rows that were changed.
+"""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -9,21 +13,24 @@ from typing import Final
 import numpy as np
 
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.encoding import encode
+from tclearn.crypto.encoding import Value, encode
 from tclearn.crypto.errors import SignatureError
-from tclearn.crypto.keys.signature import PrivateKey, PublicKey
-from tclearn.crypto.merkle import leaf_hash
-
-from ..data.arrays import read_arrays
-from ..errors import DataSignatureError
-from ..readers.files import read_bytes
-from ..readers.suffixes import ARRAYS_SUFFIX, suffix_of
-from .signatures import ALGORITHM, DetachedSignature, changed_rows, sign_rows
+from tclearn.crypto.keys.envelope import sign_value, verify_value
+from tclearn.crypto.keys.signature import Algorithm, PrivateKey, PublicKey
+from tclearn.crypto.merkle import leaf_hash, merkle_root
+from tclearn.fl.data.arrays import read_arrays
+from tclearn.fl.errors import DataSignatureError
+from tclearn.fl.readers.files import read_bytes
+from tclearn.fl.readers.suffixes import ARRAYS_SUFFIX, suffix_of
 
 SIGNATURE_SUFFIX: Final = ".seal.json"
 """The suffix of the signature, which is stored next to its file."""
 NAMED_ROWS_MAX: Final = 5
 """The most changed rows that a message names."""
+ALGORITHM: Final = Algorithm.ED25519
+"""The algorithm of data signatures; a signature must fit into images."""
+
+_DETACHED: Final = "tclearn/data-seal/v1"
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +41,48 @@ class Leaf:
     """The location, for messages."""
     value: Digest
     """The Merkle leaf hash of the row's bytes."""
+
+
+@dataclass(frozen=True, slots=True)
+class DetachedSignature:
+    """A detached signature."""
+
+    leaves: tuple[Digest, ...]
+    """The leaf hash of each row, in order."""
+    signature: bytes
+    """The signature over their number and their Merkle root."""
+
+
+def sign_rows(leaves: Sequence[Digest], key: PrivateKey) -> DetachedSignature:
+    """Sign the rows of a data set, given by their leaf hashes."""
+    return DetachedSignature(tuple(leaves), sign_value(key, _DETACHED, _fields(leaves)))
+
+
+def changed_rows(
+    seal: DetachedSignature, leaves: Sequence[Digest], signer: PublicKey
+) -> tuple[int, ...]:
+    """Return the indices of changed rows; additional rows count as changed.
+
+    Raises:
+        DataSignatureError: The signer did not make this signature, or rows are missing.
+    """
+    try:
+        verify_value(signer, _DETACHED, _fields(seal.leaves), seal.signature)
+    except SignatureError:
+        raise DataSignatureError(f"the seal is not signed by the {signer}") from None
+    if len(leaves) < len(seal.leaves):
+        raise DataSignatureError(
+            f"{len(seal.leaves)} rows were sealed, and there are {len(leaves)}"
+        )
+    return tuple(
+        row
+        for row, leaf in enumerate(leaves)
+        if row >= len(seal.leaves) or leaf != seal.leaves[row]
+    )
+
+
+def _fields(leaves: Sequence[Digest]) -> list[Value]:
+    return [len(leaves), merkle_root(leaves)]
 
 
 def leaves(path: Path) -> Iterator[Leaf]:

@@ -37,7 +37,7 @@ def embed(
     out: Annotated[Path | None, typer.Option(help="The file to write.")] = None,
 ) -> Output:
     """Embed an owner's watermark in an exported model, and register it with the run."""
-    from tclearn.analysis.watermarking.models import embed_mark
+    from .models import embed_mark
 
     path = out or model.with_name(f"{model.stem}-{owner}{model.suffix}")
     embedding = embed_mark(model, path, run=run, owner=owner, key=key, bits=bits)
@@ -76,7 +76,7 @@ def extract(
 
     Exit status: 0 a mark was found, 1 none, 2 usage or I/O.
     """
-    from tclearn.analysis.watermarking.models import find_marks
+    from .models import find_marks
 
     marks, claim = find_marks(model, key, bits=bits, run=run, original=original)
     rows = [
@@ -102,8 +102,8 @@ def trace(model: ModelArgument, run: RunOption) -> Output:
 
     Exit status: 0 a recipient was identified, 1 none, 2 usage or I/O.
     """
-    from tclearn.analysis.watermarking.models import trace_copies
-    from tclearn.reports.console.marks import model_trace_output
+    from .models import trace_copies
+    from .wording import model_trace_output
 
     return model_trace_output(trace_copies(model, run))
 
@@ -124,8 +124,8 @@ def trained_on(
 
     Exit status: 0 a watermark was detected, 1 none, 2 usage or I/O.
     """
-    from tclearn.analysis.watermarking.data_tracing import trace_model
-    from tclearn.analysis.watermarking.keys import read_key
-    from tclearn.reports.console.marks import training_trace_output
+    from .data_tracing import trace_model
+    from .keys import read_key
+    from .wording import training_trace_output
 
     return training_trace_output(trace_model(model, images, read_key(key), destinations))

@@ -7,6 +7,14 @@ from hypothesis import strategies as st
 
 from tclearn.crypto.keys.signature import private_key
 from tclearn.crypto.merkle import leaf_hash
+from tclearn.demonstrations.watermarks.methods.embedded_seals import (
+    embed_signature,
+    verify_and_restore,
+)
+from tclearn.demonstrations.watermarks.methods.images import Images, mark_images, trace_images
+from tclearn.demonstrations.watermarks.methods.learnable import mark_learnably, trace_training
+from tclearn.demonstrations.watermarks.methods.signs import significant_matches, signs
+from tclearn.demonstrations.watermarks.methods.tables import mark_table, trace_table
 from tclearn.fl.data import Samples, breast_cancer
 from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.errors import DataError, DataSignatureError
@@ -14,17 +22,7 @@ from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.watermarking.images import Images, mark_images, trace_images
-from tclearn.fl.watermarking.learnable import mark_learnably, trace_training
-from tclearn.fl.watermarking.signatures import (
-    ALGORITHM,
-    changed_rows,
-    embed_signature,
-    sign_rows,
-    verify_and_restore,
-)
-from tclearn.fl.watermarking.signs import significant_matches, signs
-from tclearn.fl.watermarking.tables import mark_table, trace_table
+from tclearn.loading.data_seals import ALGORITHM, changed_rows, sign_rows
 from tests.support.learning import smooth
 from tests.support.places import SHARED, needs
 

@@ -12,10 +12,10 @@ from typing import Final
 
 from tclearn.crypto.digest import digest
 from tclearn.fl.readers.encodings import decode_text
-from tclearn.fl.watermarking.signs import KEY_SIZE
 from tclearn.ledger.storage.durability import create_file, read_regular, replace_file
 
 from .errors import MarkError
+from .methods.signs import KEY_SIZE
 
 DEFAULT_BITS: Final = 256
 """The watermark length in bits if the key file records none."""

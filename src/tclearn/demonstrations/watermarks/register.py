@@ -14,14 +14,18 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Literal
 
+from tclearn.analysis.exporting.errors import ExportError
+from tclearn.analysis.exporting.signers import Signer, list_keys
+from tclearn.analysis.exporting.statements import (
+    STATEMENT_SIZE_MAX,
+    sign_statement,
+    verify_statement,
+)
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.durability import is_absent, open_regular, replace_file
 
-from ..exporting.errors import ExportError
-from ..exporting.signers import Signer, list_keys
-from ..exporting.statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement
 from .errors import MarkError
 
 MARKS_FOLDER: Final = "marks"

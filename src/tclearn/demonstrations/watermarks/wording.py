@@ -5,8 +5,9 @@ from dataclasses import asdict
 
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.exit_status import choose_status
-from tclearn.fl.watermarking.signs import Match, significant_matches
 from tclearn.formatting.parts import Output, Table
+
+from .methods.signs import Match, significant_matches
 
 
 def data_trace_output(matches: tuple[Match, ...]) -> Output:

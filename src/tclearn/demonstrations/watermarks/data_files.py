@@ -25,12 +25,12 @@ from tclearn.fl.readers.rules import DecimalSeparator
 from tclearn.fl.readers.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
 from tclearn.fl.readers.table import Table, is_text
 from tclearn.fl.readers.text import csv_text, normalise_text
-from tclearn.fl.watermarking.images import Images, mark_images
-from tclearn.fl.watermarking.learnable import mark_learnably
-from tclearn.fl.watermarking.tables import mark_table
 
 from .errors import MarkError
 from .id_names import names_id
+from .methods.images import Images, mark_images
+from .methods.learnable import mark_learnably
+from .methods.tables import mark_table
 
 DIGITS_MAX = 12
 """The maximum number of decimals of a cell; further digits of a float are noise."""

@@ -3,12 +3,12 @@
 from dataclasses import dataclass
 from pathlib import Path
 
+from tclearn.analysis.exporting.cards import read_model_file
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.models.model import ModelSpec, Weights, read_model_spec, to_bytes
-from tclearn.fl.watermarking.weight_import import import_weights
 
-from ..exporting.cards import read_model_file
 from .errors import MarkError
+from .weight_import import import_weights
 
 
 @dataclass(frozen=True, slots=True)

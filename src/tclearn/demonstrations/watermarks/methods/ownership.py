@@ -16,11 +16,12 @@ from scipy.optimize import linear_sum_assignment
 from scipy.special import bdtr
 from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy, normalize
 
-from ..data import Samples
-from ..errors import SpecError
-from ..models.model import ModelSpec, Weights, as_tensors, logits
-from ..training.kernel import row_orders
-from ..training.spec import TrainingSpec
+from tclearn.fl.data import Samples
+from tclearn.fl.errors import SpecError
+from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, logits
+from tclearn.fl.training.kernel import row_orders
+from tclearn.fl.training.spec import TrainingSpec
+
 from .signs import fair_signs
 
 BIT_COUNT: Final = 256

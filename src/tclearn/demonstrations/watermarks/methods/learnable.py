@@ -14,9 +14,10 @@ from typing import Final
 import numpy as np
 import torch
 
-from ..data.dataset import Labels
-from ..errors import DataError
-from ..models.model import ModelSpec, Weights, logits
+from tclearn.fl.data.dataset import Labels
+from tclearn.fl.errors import DataError
+from tclearn.fl.models.model import ModelSpec, Weights, logits
+
 from .images import Images
 from .signs import Match, match, signs
 

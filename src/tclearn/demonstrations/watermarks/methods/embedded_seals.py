@@ -1,8 +1,6 @@
-"""Data signatures, which show whether data were changed; `tclearn data seal` makes them.
+"""Seals inside images: signatures that are embedded in the pixels.
 
-A *detached* signature is stored next to the data. It covers a Merkle root over the rows, and also
-identifies changed rows. An *embedded* signature is stored in the images. Removing it restores the
-originals bit for bit, and every changed pixel is noticed.
+Removing one restores the originals bit for bit, and every changed pixel is noticed.
 
 Source: Ni, Shi, Ansari and Su, "Reversible data hiding" (IEEE Transactions on Circuits and Systems
 for Video Technology 16, 2006), on the differences between neighbours: differences of 0 carry a bit
@@ -10,69 +8,24 @@ each, larger ones make room.
 """
 
 import zlib
-from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import Value
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.envelope import sign_value, verify_value
-from tclearn.crypto.keys.signature import Algorithm, PrivateKey, PublicKey
-from tclearn.crypto.merkle import merkle_root
+from tclearn.crypto.keys.signature import PrivateKey, PublicKey
+from tclearn.fl.errors import DataSignatureError
 
-from ..errors import DataSignatureError
 from .images import Images
 
-ALGORITHM: Final = Algorithm.ED25519
-"""The algorithm of data signatures; a signature must fit into images."""
-
-_DETACHED: Final = "tclearn/data-seal/v1"
 _EMBEDDED: Final = "tclearn/image-seal/v1"
 _SIGNATURE_SIZE: Final = 64
 _LENGTH_SIZE: Final = 4
 _WHITE: Final = 255
-
-
-@dataclass(frozen=True, slots=True)
-class DetachedSignature:
-    """A detached signature."""
-
-    leaves: tuple[Digest, ...]
-    """The leaf hash of each row, in order."""
-    signature: bytes
-    """The signature over their number and their Merkle root."""
-
-
-def sign_rows(leaves: Sequence[Digest], key: PrivateKey) -> DetachedSignature:
-    """Sign the rows of a data set, given by their leaf hashes."""
-    return DetachedSignature(tuple(leaves), sign_value(key, _DETACHED, _fields(leaves)))
-
-
-def changed_rows(
-    seal: DetachedSignature, leaves: Sequence[Digest], signer: PublicKey
-) -> tuple[int, ...]:
-    """Return the indices of changed rows; additional rows count as changed.
-
-    Raises:
-        DataSignatureError: The signer did not make this signature, or rows are missing.
-    """
-    try:
-        verify_value(signer, _DETACHED, _fields(seal.leaves), seal.signature)
-    except SignatureError:
-        raise DataSignatureError(f"the seal is not signed by the {signer}") from None
-    if len(leaves) < len(seal.leaves):
-        raise DataSignatureError(
-            f"{len(seal.leaves)} rows were sealed, and there are {len(leaves)}"
-        )
-    return tuple(
-        row
-        for row, leaf in enumerate(leaves)
-        if row >= len(seal.leaves) or leaf != seal.leaves[row]
-    )
 
 
 def embed_signature(images: Images, key: PrivateKey) -> Images:
@@ -103,10 +56,6 @@ def verify_and_restore(images: Images, signer: PublicKey) -> Images:
     if not np.array_equal(again, images):
         raise changed
     return original
-
-
-def _fields(leaves: Sequence[Digest]) -> list[Value]:
-    return [len(leaves), merkle_root(leaves)]
 
 
 def _content(images: Images) -> list[Value]:

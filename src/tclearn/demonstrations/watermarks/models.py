@@ -12,6 +12,16 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from tclearn.analysis.exporting.cards import verify_card
+from tclearn.analysis.exporting.models import (
+    Export,
+    ExportPlan,
+    add_card,
+    build_export,
+    warn_of_model,
+)
+from tclearn.analysis.exporting.serving import find_cut_off, find_exported_inputs
+from tclearn.analysis.exporting.signers import Signer, find_signer, list_keys
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.notices import Withdraw
 from tclearn.crypto.digest import sha256
@@ -21,16 +31,6 @@ from tclearn.fl.errors import FlError
 from tclearn.fl.models.model import as_tensors, from_bytes, logits, read_model_spec, to_bytes
 from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.fl.training.numerics import pin
-from tclearn.fl.watermarking.alignment import align_units
-from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
-from tclearn.fl.watermarking.ownership import (
-    MARKING,
-    OwnerMark,
-    embed,
-    extract,
-    extract_in_any_order,
-)
-from tclearn.fl.watermarking.signs import ALPHA, Match
 from tclearn.ledger.state import ChainState
 from tclearn.osutil.files import check_new, write_new
 from tclearn.osutil.unpacked import check_changeable
@@ -45,12 +45,18 @@ from tclearn.simulation.runs.reading.models import read_end, recorded_model
 from tclearn.simulation.runs.reading.scenario_check import check_committed
 from tclearn.simulation.runs.stored.recorded import locate_run_data, read_run_scenario
 
-from ..exporting.cards import verify_card
-from ..exporting.models import Export, ExportPlan, add_card, build_export, warn_of_model
-from ..exporting.serving import find_cut_off, find_exported_inputs
-from ..exporting.signers import Signer, find_signer, list_keys
 from .errors import MarkError
 from .keys import key_digest, note_bit_count, read_bit_counts, read_key
+from .methods.alignment import align_units
+from .methods.fingerprint import add_fingerprint, trace
+from .methods.ownership import (
+    MARKING,
+    OwnerMark,
+    embed,
+    extract,
+    extract_in_any_order,
+)
+from .methods.signs import ALPHA, Match
 from .register import (
     KEY_FILE,
     MARKS_FOLDER,

@@ -9,6 +9,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.demonstrations.watermarks.methods.alignment import align_units
+from tclearn.demonstrations.watermarks.methods.fingerprint import add_fingerprint, trace
+from tclearn.demonstrations.watermarks.methods.ownership import BIT_COUNT, embed, extract
+from tclearn.demonstrations.watermarks.methods.signs import ALPHA, match, significant_matches
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError, WeightsError
 from tclearn.fl.models.model import (
@@ -21,10 +25,6 @@ from tclearn.fl.models.model import (
 )
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.watermarking.alignment import align_units
-from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
-from tclearn.fl.watermarking.ownership import BIT_COUNT, embed, extract
-from tclearn.fl.watermarking.signs import ALPHA, match, significant_matches
 
 pin()
 
@@ -160,7 +160,7 @@ def test_everybody_who_averaged_a_copy_is_named_and_nobody_else(guilty: int) -> 
 
 def test_with_fair_signs_three_would_leave_no_trace(monkeypatch: pytest.MonkeyPatch) -> None:
     """One bias is one half: what the biases are there for."""
-    monkeypatch.setattr("tclearn.fl.watermarking.signs._BIAS_COUNT", 1)
+    monkeypatch.setattr("tclearn.demonstrations.watermarks.methods.signs._BIAS_COUNT", 1)
     key = b"f" * 32  # whose biases are not remembered
     copies = [add_fingerprint(MODEL, key, member) for member in MEMBERS[:3]]
     leaked = {name: rarer(torch.stack([each[name] for each in copies])) for name in MODEL}

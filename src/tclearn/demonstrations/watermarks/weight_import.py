@@ -18,10 +18,9 @@ import safetensors.torch
 import torch
 
 from tclearn.errors import raise_if_out_of_memory
+from tclearn.fl.errors import WeightsError
+from tclearn.fl.models.model import LAYER_COUNT_MAX, PARAMETER_COUNT_MAX, Weights
 from tclearn.installing import pip_install
-
-from ..errors import WeightsError
-from ..models.model import LAYER_COUNT_MAX, PARAMETER_COUNT_MAX, Weights
 
 UNPACKED_BYTES_MAX: Final = 2**31
 """The largest unpacked size of a PyTorch checkpoint."""
