@@ -21,11 +21,11 @@ from scipy.fft import dctn, idctn
 from scipy.special import ndtri
 
 from tclearn.crypto.digest import digest
+from tclearn.datasets.arrays import read_arrays
 from tclearn.demonstrations.watermarks.methods.images import Images, mark_images, trace_images
 from tclearn.demonstrations.watermarks.methods.signs import ALPHA, Floats
 from tclearn.demonstrations.watermarks.methods.tables import mark_table, trace_table
 from tclearn.fl.data import Samples, breast_cancer
-from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin

@@ -15,10 +15,10 @@ from typing import Final, Literal
 import numpy as np
 
 from tclearn.crypto.digest import digest
+from tclearn.datasets.arrays import read_arrays
 from tclearn.demonstrations.watermarks.methods.images import Images
 from tclearn.demonstrations.watermarks.methods.learnable import mark_learnably, trace_training
 from tclearn.fl.data import Samples
-from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.data.dataset import Labels
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights
 from tclearn.fl.training.kernel import train

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 RESULTS = {
     "RunResult": "tclearn.simulation.runs.reading.results",
-    "PreprocessingModel": "tclearn.fl.models.pipeline",
+    "PreprocessingModel": "tclearn.datasets.prediction.pipeline",
     "StudyResults": "tclearn.studies.results",
     "FaultTolerance": "tclearn.studies.threshold.result",
     "Tolerance": "tclearn.studies.threshold.result",

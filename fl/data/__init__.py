@@ -1,15 +1,13 @@
-"""Hospital data: read, split into sets without leakage, and preprocessed.
+"""Hospital data: split into sets without leakage, and preprocessed.
 
-Start with `dataset`, the rows as they were measured. `sources` reads them, `splits` divides them,
-and `preprocessing` makes the features of a `cohort`. `images/` reads pictures and volumes, and
-`advice/` finds likely mistakes. Nothing here needs torch.
+Start with `dataset`, the rows as they were measured. `splits` divides them, and `preprocessing`
+makes the features of a `cohort`. The built-in and synthetic data sets are here too, whereas
+`tclearn.datasets` reads users' files. Nothing here needs torch.
 
 The sets are the shared validation set G, the test set T, the public root set, and each hospital's
 training set and local validation set L. A `Division` says which rows are in which set. A row is
 "reserved" if the source assigns it to G or T, and otherwise `FREE`. A "site" is where a row was
-measured, a "gap" is a missing value, and a "remark" is a warning about the data. `spec` is a
-`TableSpec`, the declared roles of a table's columns. `semantics` says how the release that made a
-stored run read its data.
+measured, a "gap" is a missing value, and a "remark" is a warning about the data.
 """
 
 from .builtin_datasets import breast_cancer

@@ -3,7 +3,7 @@
 They have the measurements of OASIS-2, near to its means and spreads (Marcus, Fotenos, Csernansky,
 Morris and Buckner, "Open Access Series of Imaging Studies: longitudinal MRI data in nondemented and
 demented older adults", Journal of Cognitive Neuroscience 22, 2010), and nothing else in common with
-anybody. The real file is read by `recipes.OASIS`.
+anybody. `datasets.tables.known_tables` has the rules for the real file.
 """
 
 from typing import Final

@@ -1,46 +1,19 @@
-"""Known data sets: the Wisconsin diagnostic data, and heart disease at four hospitals.
+"""The Wisconsin diagnostic breast cancer data (WDBC), which come with the program.
 
-WDBC: Street, Wolberg and Mangasarian, "Nuclear feature extraction for breast tumor diagnosis",
-1993. Heart disease: Janosi, Steinbrunn, Pfisterer and Detrano, UCI Machine Learning Repository,
-1988; its `processed.*.data` are read as they are, and are not part of this program.
+Source: Street, Wolberg and Mangasarian, "Nuclear feature extraction for breast tumor diagnosis",
+1993.
 """
 
 from functools import cache
-from pathlib import Path
+from importlib.resources import files
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .dataset import Dataset
-from .spec import TableSpec
 
-_WDBC: Final = Path(__file__).parents[1] / "examples" / "breast-cancer.csv"
-
-HEART_COLUMNS: Final = (
-    *("age", "sex", "cp", "trestbps", "chol", "fbs", "restecg", "thalach", "exang", "oldpeak"),
-    *("slope", "ca", "thal", "num"),
-)
-"""The columns of `processed.*.data`, which have no header."""
-
-HEART: Final = TableSpec(
-    label="num",
-    positive=("1", "2", "3", "4"),
-    missing=("?",),
-    missing_where={"chol": ("0",), "trestbps": ("0",)},  # of a living patient neither is 0
-    categories=("cp", "restecg", "slope", "thal"),
-)
-"""The column rules of the heart disease files; the classes are any degree of disease, and none."""
-
-OASIS: Final = TableSpec(
-    label="Group",
-    positive=("Demented", "Converted"),
-    patient="Subject ID",
-    missing=("",),
-    drop=("MRI ID", "Visit", "MR Delay", "Hand", "CDR"),  # the rating is the diagnosis itself
-    categories=("M/F",),
-)
-"""The longitudinal table of OASIS-2, as `oasis_longitudinal.csv` has it."""
+_WDBC: Final = files("tclearn.fl") / "examples" / "breast-cancer.csv"
 
 
 def breast_cancer() -> Dataset:

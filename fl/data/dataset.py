@@ -1,6 +1,6 @@
 """A data set as it was measured, the samples that models receive, and their digest.
 
-Nothing here reads, splits or scales data: `fl.readers` and `arrays` read, `splits` divides, and
+Nothing here reads, splits or scales data: `tclearn.datasets` reads, `splits` divides, and
 `preprocessing` scales. G is the shared validation set, and T the test set. Source: Macq 2021
 (learning sets are blocks of data, committed to before use).
 """
@@ -15,13 +15,13 @@ import numpy.typing as npt
 
 from tclearn.crypto.digest import Digest, digest, sha256
 
+from ..columns.rules import ColumnRule
 from ..errors import DataError
-from ..readers.rules import ColumnRule
 from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Targets, Task
+from .file_masks import FileMask
 from .findings import Finding
-from .images.file_masks import FileMask
-from .images.profile import ImageProfile
+from .image_profile import ImageProfile
 from .lazy_features import AnyFeatures, concatenate_features, take_features
 from .mapped import row_blocks
 

@@ -11,10 +11,10 @@ from typing import Any, Final
 
 import numpy as np
 
-from ..readers.missing_values import as_number
-from ..readers.rules import ColumnRule
+from ..columns.missing_values import as_number
+from ..columns.rules import ColumnRule
 from ..tasks import Task
-from .images.profile import ImageProfile
+from .image_profile import ImageProfile
 from .normalisation import DEPTH_LIMITS, ImageScaling
 from .preprocessing import DEVIATIONS_MAX, FittedPreprocessing
 

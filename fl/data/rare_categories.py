@@ -12,7 +12,7 @@ from typing import Final
 
 import numpy as np
 
-from ..readers.rules import CATEGORY_SIZE_MIN
+from ..columns.rules import CATEGORY_SIZE_MIN
 from .dataset import Dataset, Rows
 
 _LABELS_MAX: Final = 10

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
+from ..columns.rules import CATEGORY_SIZE_MIN
 from ..errors import DataError
-from ..readers.rules import CATEGORY_SIZE_MIN
 from .dataset import Dataset, Rows
 
 

@@ -1,7 +1,7 @@
 """Models as functions over named tensors: built-in models, custom modules, and exports.
 
-Start with `model`, which describes an architecture. `net` wraps a PyTorch module, and `pipeline`
-joins a model to its preprocessing.
+Start with `model`, which describes an architecture. `net` wraps a PyTorch module.
+`tclearn.datasets.prediction` joins a trained model to its preprocessing.
 
 Custom modules are made faster by copying them instead of constructing them, by swapping weights
 into one module, and by caching the outputs of frozen parts. The "plain" path uses none of these

@@ -8,8 +8,8 @@ import pytest
 import torch
 
 import tclearn
-from tclearn.fl.models import pipeline
-from tclearn.fl.models.pipeline import PreprocessingModel
+from tclearn.datasets.prediction import pipeline
+from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.loading.data import fit_scenario_preprocessing
 from tclearn.loading.scenario import load
 from tests.support.places import ROOT

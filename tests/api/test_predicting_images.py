@@ -10,9 +10,9 @@ import pytest
 from PIL import Image
 
 import tclearn
-from tclearn.fl.data.images.new_images import read_new_image, restore_mask
-from tclearn.fl.data.images.profile import ImageProfile
-from tclearn.fl.data.images.unlike_images import describe_differences, describe_mask_values
+from tclearn.datasets.prediction.new_images import read_new_image, restore_mask
+from tclearn.datasets.prediction.unlike_images import describe_differences, describe_mask_values
+from tclearn.fl.data.image_profile import ImageProfile
 from tests.support.image_files import read, refused, save_picture, save_volume, scan
 from tests.support.program import called, one_object
 

@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 import tclearn
-from tclearn.fl.data.images.formats import read_header
-from tclearn.fl.data.images.pixels import read_pixels
+from tclearn.datasets.images.formats import read_header
+from tclearn.datasets.images.pixels import read_pixels
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.stored.preprocessing_file import (
     match_polarity,

@@ -10,8 +10,8 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import ScenarioError
+from tclearn.datasets.checks.column_warnings import remark_on_features
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.advice.column_warnings import remark_on_features
 from tclearn.loading.scenario import load
 from tests.support.program import called
 from tests.support.tables import written

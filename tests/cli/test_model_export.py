@@ -14,8 +14,9 @@ from hypothesis import strategies as st
 from safetensors.torch import load_file, save
 
 import tclearn
+from tclearn.datasets.arrays import read_npz
+from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.demonstrations.watermarks.weight_import import import_weights
-from tclearn.fl.data.arrays import read_npz
 from tclearn.fl.data.preprocessing import DEFAULT_PREPARATION, fit_preprocessing
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.models.model import (
@@ -26,7 +27,6 @@ from tclearn.fl.models.model import (
     read_model_spec,
     scores,
 )
-from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.loading.data import fit_scenario_preprocessing
 from tclearn.loading.scenario import load
 from tests.support.program import called, one_object

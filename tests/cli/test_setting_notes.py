@@ -11,7 +11,7 @@ import pytest
 
 import tclearn
 from tclearn.analysis.replay.comparison import compare
-from tclearn.fl.semantics import CURRENT_SEMANTICS
+from tclearn.datasets.semantics import CURRENT_SEMANTICS
 from tclearn.reports.run.report import run_page
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.presentation.headline import describe_finding

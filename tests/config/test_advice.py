@@ -113,7 +113,7 @@ def list_literals(node):
 def test_every_line_that_the_source_spells_out_fits_some_scenario():
     """This reaches the warnings that only a run would show."""
     package = Path(tclearn.__file__).parent
-    folders = "fl/data", "loading", "reports", "simulation/runs", "studies/threshold"
+    folders = "datasets", "fl/data", "loading", "reports", "simulation/runs", "studies/threshold"
     files = [file for folder in folders for file in (package / folder).rglob("*.py")]
     texts = {text for file in files for text in list_literals(ast.parse(file.read_bytes()))}
     advised = {tuple(read_advice(text)) for text in texts} - {()}

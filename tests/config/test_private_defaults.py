@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.config.errors import ScenarioError
-from tclearn.fl.semantics import CURRENT_SEMANTICS
+from tclearn.datasets.semantics import CURRENT_SEMANTICS
 from tclearn.loading.scenario import (
     announce_notes,
     check,

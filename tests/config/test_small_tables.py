@@ -9,9 +9,9 @@ import pytest
 from tclearn.config.errors import ScenarioError
 from tclearn.config.networks.delay_files import read_delays
 from tclearn.config.networks.latency_tables import read_latencies
-from tclearn.fl.data.patient_ids import ids_in_list
+from tclearn.datasets.formats.small_tables import read_rows
+from tclearn.datasets.tables.patient_ids import ids_in_list
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.small_tables import read_rows
 
 pytestmark = pytest.mark.slow
 

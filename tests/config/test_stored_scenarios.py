@@ -3,7 +3,7 @@
 import pytest
 
 from tclearn.config.errors import ScenarioError
-from tclearn.fl.semantics import CURRENT_SEMANTICS, LAST_WITH_PAST_RULES
+from tclearn.datasets.semantics import CURRENT_SEMANTICS, LAST_WITH_PAST_RULES
 from tclearn.loading.scenario import parse, resolved_yaml
 
 WRITTEN = "scenario: old\nhospitals: 4\n"

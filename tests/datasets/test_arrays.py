@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 import pytest
 
+from tclearn.datasets.sources import read_files
 from tclearn.fl.data import BySite, Fractions, Iid, divide
-from tclearn.fl.data.sources import read_files
 from tclearn.fl.errors import DataError
 from tests.support.one_call import split
 

@@ -6,7 +6,7 @@ import pytest
 
 import tclearn
 from tclearn.config.schema.data_section import DATA_SETS, DataSection
-from tclearn.fl.data.advice.column_warnings import remark_on_features
+from tclearn.datasets.checks.column_warnings import remark_on_features
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
 from tclearn.reports.data.dictionary import collect_remarks

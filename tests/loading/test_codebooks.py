@@ -9,10 +9,10 @@ import pytest
 
 import tclearn
 from benchmarks.learning.starter.tables import REAL_TABLES
-from tclearn.fl.data.advice.coding_warnings import compare_codes
-from tclearn.fl.data.sources import read_table
+from tclearn.datasets.checks.coding_warnings import compare_codes
+from tclearn.datasets.past_semantics import SEMANTICS
+from tclearn.datasets.sources import read_table
 from tclearn.fl.errors import DataError
-from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.loading.data import read_data
 from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.formats import save_table

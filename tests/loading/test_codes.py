@@ -8,9 +8,9 @@ import pandas as pd
 import pytest
 
 from tclearn.config.errors import DataMismatchError
-from tclearn.fl.data.advice.column_warnings import remark_on_features
-from tclearn.fl.data.sources import from_csv
-from tclearn.fl.data.spec import TableSpec
+from tclearn.datasets.checks.column_warnings import remark_on_features
+from tclearn.datasets.sources import from_csv
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.data.timeline import NEVER
 from tclearn.loading.data import cohort_seed, load_timeline, read_data
 from tclearn.loading.scenario import load

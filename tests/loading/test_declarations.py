@@ -5,9 +5,9 @@ import pandas as pd
 import pytest
 
 from tclearn.config.errors import DataMismatchError
-from tclearn.fl.data.patient_ids import ids_in_list
-from tclearn.fl.data.sources import read_table
-from tclearn.fl.data.spec import TableSpec
+from tclearn.datasets.sources import read_table
+from tclearn.datasets.tables.patient_ids import ids_in_list
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data, split_cohort
 from tclearn.loading.data_check import inspect_scenario_data

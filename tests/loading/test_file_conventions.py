@@ -13,11 +13,11 @@ import pytest
 from pyarrow import parquet
 
 import tclearn
-from tclearn.fl.data.sources import read_table
+from tclearn.datasets.formats.small_tables import read_rows
+from tclearn.datasets.formats.statistical import read_statistical
+from tclearn.datasets.past_semantics import SEMANTICS
+from tclearn.datasets.sources import read_table
 from tclearn.fl.errors import DataError, EncodingError
-from tclearn.fl.past_semantics import SEMANTICS
-from tclearn.fl.readers.small_tables import read_rows
-from tclearn.fl.readers.statistical import read_statistical
 from tclearn.loading.data import read_data
 from tests.support.formats import save_table
 from tests.support.program import called

@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 
 import tclearn
-from tclearn.fl.data import columns as column_reader
+from tclearn.datasets.tables import columns as column_reader
 from tclearn.fl.data.findings import STOP
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import parse

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import tclearn
-from tclearn.fl.data.images.formats import read_header
+from tclearn.datasets.images.formats import read_header
 from tclearn.loading.scenario import load
 
 pytestmark = pytest.mark.slow

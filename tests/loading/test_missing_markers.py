@@ -9,8 +9,8 @@ import pytest
 import torch
 
 import tclearn
+from tclearn.datasets.past_semantics import SEMANTICS
 from tclearn.fl.errors import DataError
-from tclearn.fl.past_semantics import SEMANTICS
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import parse
 from tests.support.formats import save_table

@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from tclearn.fl.data.advice.unit_warnings import compare_units, find_median
+from tclearn.datasets.checks.unit_warnings import compare_units, find_median
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import parse

@@ -48,7 +48,9 @@ def test_the_docstring_of_each_package_names_files_that_exist() -> None:
     assert missing == []
 
 
-@pytest.mark.parametrize("package", ["fl", "studies", "config", "reports", "demonstrations"])
+@pytest.mark.parametrize(
+    "package", ["fl", "datasets", "studies", "config", "reports", "demonstrations"]
+)
 def test_the_docstring_of_a_large_package_lists_its_layers_in_order(package: str) -> None:
     settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
     contracts = settings["tool"]["importlinter"]["contracts"]

@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from tclearn.fl.data.sources import read_described
+from tclearn.datasets.past_semantics import SEMANTICS
+from tclearn.datasets.semantics import CURRENT_SEMANTICS
+from tclearn.datasets.sources import read_described
 from tclearn.fl.errors import DataError
-from tclearn.fl.past_semantics import SEMANTICS
-from tclearn.fl.semantics import CURRENT_SEMANTICS
 
 
 def read(path, spec=None, size=None, *, semantics=CURRENT_SEMANTICS.number):

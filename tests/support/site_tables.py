@@ -7,11 +7,11 @@ import numpy as np
 import pandas as pd
 import torch
 
+from tclearn.datasets.prediction.pipeline import PreprocessingModel
+from tclearn.datasets.sources import read_files
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.data import Preparation
 from tclearn.fl.data.preprocessing import fit_preprocessing
-from tclearn.fl.data.sources import read_files
-from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.loading.data import read_data, split_cohort
 from tclearn.loading.scenario import parse
 from tests.support.roles import check_with_roles

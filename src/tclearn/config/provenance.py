@@ -24,6 +24,7 @@ PACKAGES: Final = (
     "config",
     "consensus",
     "crypto",
+    "datasets",
     "demonstrations",
     "fl",
     "formatting",
@@ -35,7 +36,7 @@ PACKAGES: Final = (
     "studies",
 )
 """The packages whose modules `sources` covers."""
-MODULES: Final = ("system.py",)
+MODULES: Final = ("system.py", "text.py")
 """The modules outside these packages that `sources` covers."""
 
 _ROOT: Final = Path(__file__).parents[1]

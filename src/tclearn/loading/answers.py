@@ -9,9 +9,9 @@ from pathlib import Path
 from tclearn.config.errors import sanitise_input
 from tclearn.config.inputs.pinning import file_input
 from tclearn.config.schema.units import PPM
+from tclearn.datasets.cells.table import Table, normalise_column
+from tclearn.datasets.formats.delimited import read_delimited
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.delimited import read_delimited
-from tclearn.fl.readers.table import Table, normalise_column
 
 _HEIGHT = re.compile(r"([0-9]{1,9})(?:[.,]0)?")
 _RATING = re.compile(r"([0-9]*[.,]?[0-9]+(?:[eE]-[0-9]+)?)\s*(%?)")

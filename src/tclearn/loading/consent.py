@@ -17,11 +17,11 @@ from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import PPM
 from tclearn.config.schema.withdrawals import Withdrawal
+from tclearn.datasets.cells.codes import without_leading_zeros
+from tclearn.datasets.tables.patient_ids import TableIds, canonical_id, ids_in_list
 from tclearn.fl.data import Dataset, Division
 from tclearn.fl.data.dataset import Labels, Rows
-from tclearn.fl.data.patient_ids import TableIds, canonical_id, ids_in_list
 from tclearn.fl.data.timeline import NEVER, Calendar
-from tclearn.fl.readers.codes import without_leading_zeros
 
 
 @dataclass(frozen=True, slots=True, eq=False, repr=False)

@@ -9,7 +9,7 @@ from tclearn.config.inputs.input_files import hash_file
 from tclearn.config.inputs.pinning import Input, InputKey, file_input
 from tclearn.config.schema.data_section import DataSection
 from tclearn.crypto.digest import Digest, digest, sha256
-from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics
+from tclearn.datasets.semantics import CURRENT_SEMANTICS, Semantics
 
 _SPLIT_FIELDS: Final = frozenset(
     {"partition", "alpha", "wards", "prepare", "random_salts"}
@@ -58,7 +58,7 @@ def source_input(data: DataSection, path: Path) -> Input:
 
 def folder_input(folder: Path, semantics: Semantics = CURRENT_SEMANTICS) -> Input:
     """Describe a folder by the names and contents of only the files that are read."""
-    from tclearn.fl.data.images.folders import list_folder, relative_name  # loads numpy
+    from tclearn.datasets.images.folders import list_folder, relative_name  # loads numpy
 
     def list_paths() -> list[Path]:
         files = list_folder(folder, semantics).files
@@ -75,8 +75,8 @@ def folder_input(folder: Path, semantics: Semantics = CURRENT_SEMANTICS) -> Inpu
 
 def _list_table(data: DataSection, path: Path) -> list[Path]:
     """The file of a table, and the images and masks that it names."""
-    from tclearn.fl.data.images.sources import read_paths  # loads numpy
-    from tclearn.fl.data.sources import read_table
+    from tclearn.datasets.images.sources import read_paths  # loads numpy
+    from tclearn.datasets.sources import read_table
 
     from .table_spec import build_table_spec
 

@@ -16,13 +16,14 @@ import numpy as np
 from tclearn.config.errors import DataMismatchError
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.data_section import EACH_ROW, DataSection
+from tclearn.datasets.checks.column_warnings import examine_data
+from tclearn.datasets.checks.presenting import SITE_DIFFERENCES, join_findings
+from tclearn.datasets.checks.questions import ask_for_patients
+from tclearn.datasets.checks.spellings import warn_of_site_names
+from tclearn.datasets.files.walking import walk_folder
 from tclearn.errors import Error
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.advice.column_warnings import examine_data
-from tclearn.fl.data.advice.questions import ask_for_patients
-from tclearn.fl.data.advice.spellings import warn_of_site_names
-from tclearn.fl.data.findings import REMARK, SITE_DIFFERENCES, Finding, Question, join_findings
-from tclearn.fl.data.walking import walk_folder
+from tclearn.fl.data.findings import REMARK, Finding, Question
 from tclearn.fl.tasks import CLASSIFICATION, TASKS
 from tclearn.formatting.shell import command_line
 
@@ -115,7 +116,7 @@ def examine_section(data: DataSection, dataset: Dataset) -> list[Finding]:
         deque(walk_folder(data.files[site], is_new=True), maxlen=0)  # a site may be a broken link
     questions = list_patient_questions(data)
     if spec is not None and dataset.task.name == "survival":  # this concerns dropped rows too
-        from tclearn.fl.data.advice.target_inference import ask_about_survival  # Arrow loads here
+        from tclearn.datasets.checks.target_inference import ask_about_survival  # Arrow loads here
 
         questions += filter(None, [ask_about_survival(*read_site_tables(data.files, spec))])
     return [*questions, *examine_data(dataset, spec, data.confirmed)]
@@ -123,7 +124,7 @@ def examine_section(data: DataSection, dataset: Dataset) -> list[Finding]:
 
 def advise_on_scenario(data: DataSection, unsettled: Sequence[Finding]) -> str:
     """Introduce the findings that stop a run, with the settings that settle or confirm them."""
-    from tclearn.fl.data.advice.declaring import apply_declarations, list_declarations  # Arrow
+    from tclearn.datasets.checks.declaring import apply_declarations, list_declarations  # Arrow
 
     spec = build_table_spec(data)
     declared = apply_declarations(spec, list_declarations(unsettled))

@@ -17,8 +17,8 @@ from tclearn.config.schema.models import ModuleModel
 from tclearn.config.user_code.plugin_checkpoints import find_input_checkpoints, may_write
 from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.digest import Digest
-from tclearn.fl.readers.text import format_names
 from tclearn.ledger.storage.durability import open_regular
+from tclearn.text import format_names
 
 from .data_digest import source_input
 from .scenario import is_data, iter_files

@@ -7,8 +7,8 @@ from math import prod
 from typing import Any, Final
 
 from tclearn.config.schema.data_section import PrepareSection
+from tclearn.datasets.images.intensities import choose_normalisation
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.images.intensities import choose_normalisation
 
 _MASK_STEPS_MIN: Final = 20
 _CLASS_STEPS_MIN: Final = 40

@@ -11,13 +11,13 @@ from typing import Final
 import numpy as np
 
 from tclearn.config.names.site_names import NAME_MAX, hospital_name, name_hospitals_by_site
+from tclearn.datasets.merged_sites import spell_site
 from tclearn.fl.data import Dataset, Fractions
 from tclearn.fl.data.dataset import FOR_T
-from tclearn.fl.data.merged_sites import spell_site
 from tclearn.fl.data.partition import SAMPLES_MIN
 from tclearn.fl.data.splits import PROPOSED_MAX, count_site_patients
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.text import format_names
+from tclearn.text import format_names
 
 Merge = Mapping[str, tuple[str, ...]]
 """A value of `data.merge`."""

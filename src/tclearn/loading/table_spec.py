@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tclearn.config.schema.data_section import DataSection, LabelSection
-from tclearn.fl.data.spec import TableSpec
+from tclearn.datasets.tables.spec import TableSpec
 
 
 def optional_table_spec(data: DataSection) -> TableSpec | None:

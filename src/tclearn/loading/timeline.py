@@ -12,6 +12,7 @@ from tclearn.config.errors import DataMismatchError
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import PPM
+from tclearn.datasets.tables.patient_ids import TableIds
 from tclearn.fl.data import Dataset, Division, Preparation, build_cohort, fit_on_division
 from tclearn.fl.data.arrivals import (
     apply_drift,
@@ -23,7 +24,6 @@ from tclearn.fl.data.arrivals import (
 from tclearn.fl.data.dataset import Labels, Rows
 from tclearn.fl.data.expert_sets import expert_rows
 from tclearn.fl.data.patient_groups import group_patients
-from tclearn.fl.data.patient_ids import TableIds
 from tclearn.fl.data.timeline import NEVER, Calendar, RecordSet, Timeline
 from tclearn.fl.errors import DataError
 from tclearn.fl.row_counts import RowCounts

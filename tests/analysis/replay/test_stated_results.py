@@ -15,7 +15,7 @@ from tclearn.analysis.replay import rerun, stated_results
 from tclearn.analysis.replay.report import ReplayReportBuilder
 from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
-from tclearn.fl.readers.text import csv_text
+from tclearn.formatting.spreadsheet import csv_text
 from tclearn.loading.scenario import parse
 from tclearn.reports.page.document import render
 from tclearn.reports.page.parts import NOT_AUDITED, collect_charts

@@ -10,9 +10,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.readers.buffers import mask_array, text_array, text_bytes, to_numpy
-from tclearn.fl.readers.table import contains, is_among, normalise_column
-from tclearn.fl.readers.text import normalise_text, unescape_cell
+from tclearn.datasets.cells.buffers import mask_array, text_array, text_bytes, to_numpy
+from tclearn.datasets.cells.table import contains, is_among, normalise_column
+from tclearn.formatting.spreadsheet import unescape_cell
+from tclearn.text import normalise_text
 
 pytestmark = pytest.mark.slow
 
@@ -56,8 +57,8 @@ def test_a_csv_file_is_read_without_pandas_and_openpyxl(tmp_path: Path):
     (tmp_path / "t.csv").write_text("".join(["site,age,outcome\n", *rows]), "utf-8")
     code = """
 import sys
-from tclearn.fl.data.sources import from_csv
-from tclearn.fl.data.spec import TableSpec
+from tclearn.datasets.sources import from_csv
+from tclearn.datasets.tables.spec import TableSpec
 rows = len(from_csv(sys.argv[1], TableSpec("outcome", site="site", missing=("NA",))).labels)
 print(rows, {"pandas", "openpyxl"} & sys.modules.keys())
 """

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.datasets.files.encodings import as_utf8, decode_text
 from tclearn.fl.errors import EncodingError
-from tclearn.fl.readers.encodings import as_utf8, decode_text
 
 FILE = Path("table.csv")
 LONG = "site,age\n" + "north,70\n" * 50_000

@@ -15,12 +15,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from pyarrow import parquet
 
+from tclearn.datasets.formats.delimited import read_delimited
+from tclearn.datasets.formats.workbook import read_workbook
+from tclearn.datasets.sources import read_files
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.sources import read_files
-from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.delimited import read_delimited
-from tclearn.fl.readers.workbook import read_workbook
 
 NAMES = ("patient_id", "site", "ward", "age", "weight", "outcome")
 SPEC = TableSpec("outcome", site="site", patient="patient_id", categories=("ward",))

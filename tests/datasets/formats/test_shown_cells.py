@@ -10,10 +10,10 @@ import numpy as np
 import openpyxl
 import pytest
 
+from tclearn.datasets.formats.small_tables import read_rows
+from tclearn.datasets.formats.workbook import read_workbook
+from tclearn.datasets.past_semantics import SEMANTICS
 from tclearn.fl.errors import DataError, EncodingError
-from tclearn.fl.past_semantics import SEMANTICS
-from tclearn.fl.readers.small_tables import read_rows
-from tclearn.fl.readers.workbook import read_workbook
 from tests.support.formats import save_table
 from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read
 

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
+from tclearn.datasets.images.copies import find_originals
 from tclearn.fl.data import Fractions, Iid, divide
-from tclearn.fl.data.images.copies import find_originals
 from tclearn.fl.data.patient_groups import repeat_count
 from tests.support.image_files import read, save_picture, scans
 

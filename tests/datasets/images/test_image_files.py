@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from tclearn.datasets.sources import read_described
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.data import Preparation
 from tclearn.fl.data.dataset import FOR_G, FOR_T, FREE
 from tclearn.fl.data.preprocessing import fit_preprocessing
-from tclearn.fl.data.sources import read_described
-from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
 from tests.support.image_files import (
     class_folders,

@@ -5,10 +5,10 @@ import pytest
 import torch
 import yaml
 
+from tclearn.datasets.images.intensities import choose_normalisation, find_inverted_sites
+from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.fl.data import Preparation
-from tclearn.fl.data.images.intensities import choose_normalisation, find_inverted_sites
 from tclearn.fl.data.preprocessing import fit_preprocessing
-from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.reports.data.image_tables import image_figures
 from tests.support.image_files import read, save_picture, save_volume
 from tests.support.roles import check_with_roles

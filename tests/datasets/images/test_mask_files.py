@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from tclearn.fl.data.images.label_shares import count_labels
-from tclearn.fl.data.images.unlike_images import describe_differences
+from tclearn.datasets.images.label_shares import count_labels
+from tclearn.datasets.prediction.unlike_images import describe_differences
 from tests.support.image_files import (
     class_folders,
     describe,

@@ -5,9 +5,9 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from tclearn.fl.data.images.formats import read_header
-from tclearn.fl.data.images.grids import check_same_grid
-from tclearn.fl.data.sources import read_files
+from tclearn.datasets.images.formats import read_header
+from tclearn.datasets.images.grids import check_same_grid
+from tclearn.datasets.sources import read_files
 from tclearn.fl.errors import DataError
 
 

@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 import torch
 
+from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.fl.data import Preparation
 from tclearn.fl.data.normalisation import remark_on_scaling
 from tclearn.fl.data.preprocessing import fit_preprocessing
-from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.tasks import TASKS
 from tclearn.fl.tasks.segmentation import Region, Segmentation
 from tests.support.image_files import describe, read, refused, save_pairs, save_volume, scans

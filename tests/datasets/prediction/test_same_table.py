@@ -10,12 +10,12 @@ import pandas as pd
 import pytest
 import torch
 
+from tclearn.datasets.prediction.pipeline import PreprocessingModel
+from tclearn.datasets.sources import from_csv
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.data import Preparation
 from tclearn.fl.data.preprocessing import fit_preprocessing
-from tclearn.fl.data.sources import from_csv
-from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
-from tclearn.fl.models.pipeline import PreprocessingModel
 from tests.support.campaign import thinned
 from tests.support.formats import FORMATS, save_table
 

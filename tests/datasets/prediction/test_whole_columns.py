@@ -9,11 +9,11 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from tclearn.fl.readers import numbers
-from tclearn.fl.readers.frames import NewRows, read_new_categories, read_new_numbers
-from tclearn.fl.readers.missing_ranges import MissingRange
-from tclearn.fl.readers.missing_values import MissingValues
-from tclearn.fl.readers.rules import ColumnRule, Separators
+from tclearn.datasets.cells import numbers
+from tclearn.datasets.prediction.frames import NewRows, read_new_categories, read_new_numbers
+from tclearn.fl.columns.missing_ranges import MissingRange
+from tclearn.fl.columns.missing_values import MissingValues
+from tclearn.fl.columns.rules import ColumnRule, Separators
 
 RULE = ColumnRule(MissingValues(["-9"]), missing_ranges=(MissingRange(97, 99),))
 NUMBER_LIKE = st.from_regex(r"[+-]{0,2}[01]{0,3}[.,]?[05]{0,4}([eEdx][+-]?1?)?", fullmatch=True)

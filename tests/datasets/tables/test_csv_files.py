@@ -5,8 +5,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tclearn.fl.data.columns import ROW_COUNT_MIN
-from tclearn.fl.data.sources import from_csv
+from tclearn.datasets.sources import from_csv
+from tclearn.datasets.tables.columns import ROW_COUNT_MIN
 from tclearn.fl.errors import DataError
 from tests.support.systems import in_posix_words
 

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.data.patient_ids import ids_in_list
+from tclearn.datasets.tables.patient_ids import ids_in_list
 from tclearn.fl.errors import DataError
 
 

@@ -9,11 +9,11 @@ from typing import Any
 import numpy as np
 import pytest
 
+from tclearn.datasets.arrays import read_npz
+from tclearn.datasets.sources import from_csv, read_files
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.data import Dataset, Fractions, Iid, check_disjoint, divide
-from tclearn.fl.data.arrays import read_npz
 from tclearn.fl.data.patient_groups import repeat_count
-from tclearn.fl.data.sources import from_csv, read_files
-from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
 from tests.support.places import SHARED, needs
 from tests.support.tables import HEART, SITES, clinics, written
@@ -219,7 +219,7 @@ def test_an_archive_that_would_fill_the_memory_is_refused_by_its_headers(
         file.writestr("features.npy", header.getvalue())
     with pytest.raises(DataError, match="'features' does not have the length stated in its header"):
         read_files({"": path}, None)
-    monkeypatch.setattr("tclearn.fl.data.arrays.SIZE_BYTES_MAX", 100)
+    monkeypatch.setattr("tclearn.datasets.arrays.SIZE_BYTES_MAX", 100)
     with pytest.raises(DataError, match="128 bytes unpacked, over the limit of 100"):
         read_files({"": path}, None)
 

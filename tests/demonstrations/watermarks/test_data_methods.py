@@ -7,6 +7,7 @@ from hypothesis import strategies as st
 
 from tclearn.crypto.keys.signature import private_key
 from tclearn.crypto.merkle import leaf_hash
+from tclearn.datasets.arrays import read_arrays
 from tclearn.demonstrations.watermarks.methods.embedded_seals import (
     embed_signature,
     verify_and_restore,
@@ -16,7 +17,6 @@ from tclearn.demonstrations.watermarks.methods.learnable import mark_learnably, 
 from tclearn.demonstrations.watermarks.methods.signs import significant_matches, signs
 from tclearn.demonstrations.watermarks.methods.tables import mark_table, trace_table
 from tclearn.fl.data import Samples, breast_cancer
-from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.errors import DataError, DataSignatureError
 from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train

@@ -5,12 +5,12 @@ from itertools import permutations
 import numpy as np
 import pytest
 
+from tclearn.datasets.past_semantics import SEMANTICS
+from tclearn.datasets.sources import read_described
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.data import Dirichlet, Fractions, Iid, divide
 from tclearn.fl.data.arrivals import blocks_by_rate
 from tclearn.fl.data.patient_groups import group_patients
-from tclearn.fl.data.sources import read_described
-from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.past_semantics import SEMANTICS
 
 FRACTIONS = Fractions(100_000, 200_000, 100_000)
 

@@ -7,11 +7,11 @@ import numpy as np
 import pytest
 import torch
 
+from tclearn.datasets.sources import read_files
 from tclearn.fl.data import Iid, Preparation, concatenate_samples, samples_digest
 from tclearn.fl.data.lazy_features import LazyFeatures
 from tclearn.fl.data.mapped import gather
 from tclearn.fl.data.scanners import scanners
-from tclearn.fl.data.sources import read_files
 from tclearn.fl.errors import DataError
 from tclearn.fl.evaluation.scoring import evaluate, predict
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights

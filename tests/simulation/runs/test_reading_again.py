@@ -3,7 +3,7 @@
 import pytest
 
 import tclearn
-from tclearn.fl.semantics import LAST_WITH_PAST_RULES
+from tclearn.datasets.semantics import LAST_WITH_PAST_RULES
 from tclearn.loading import data
 from tclearn.simulation.runs.reading import cohort
 from tests.support.program import called

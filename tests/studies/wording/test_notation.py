@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
-from tclearn.fl.readers.text import csv_text
 from tclearn.formatting.latex import latex_table
 from tclearn.formatting.parts import Table
+from tclearn.formatting.spreadsheet import csv_text
 from tclearn.reports.page.document import render
 from tclearn.reports.study.report import study_page
 from tclearn.studies.estimation.means import estimate_mean

@@ -11,13 +11,13 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import LogisticModel, MlpModel, ModuleModel
 from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.config.user_code.plugins import load_plugin
+from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.fl.data.model_inputs import ModelInputs
 from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import FlError, SpecError
 from tclearn.fl.evaluation.cut_off import CutOff, choose_cut_off
 from tclearn.fl.models.model import ModelSpec, as_module, from_bytes, read_model_spec, to_bytes
 from tclearn.fl.models.onnx import to_onnx, try_graph
-from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.models.state_dict import read_state
 from tclearn.fl.models.trial_rows import as_measured, draw_features, make_up_features
 from tclearn.fl.tasks.regression import Regression

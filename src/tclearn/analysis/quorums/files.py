@@ -15,7 +15,7 @@ from tclearn.config.errors import sanitise_input
 from tclearn.config.inputs.input_files import read_file
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.readers.text import normalise_text
+from tclearn.text import normalise_text
 
 from .errors import TrustError
 from .graph import ORGANISATION, TrustGraph, TrustNode

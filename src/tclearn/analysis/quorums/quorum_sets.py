@@ -19,7 +19,7 @@ from typing import Any, Final
 from tclearn.config.errors import sanitise_input
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.readers.text import normalise_text
+from tclearn.text import normalise_text
 
 from .errors import TrustError
 

@@ -7,7 +7,7 @@ may be a correction. Equal results count under all versions.
 import re
 from typing import Final
 
-from tclearn.fl.semantics import LAST_WITH_PAST_RULES
+from tclearn.datasets.semantics import LAST_WITH_PAST_RULES
 from tclearn.ledger.audit.coverage import FIRST_RECOMPUTED_FORMAT
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.genesis import Genesis

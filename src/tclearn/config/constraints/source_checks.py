@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from tclearn.fl.readers.encodings import is_encoding
-from tclearn.fl.readers.suffixes import (
+from tclearn.datasets.files.encodings import is_encoding
+from tclearn.datasets.files.suffixes import (
     ARRAYS_SUFFIX,
     DATA_SUFFIXES,
     IMAGE_SUFFIXES,
@@ -13,7 +13,7 @@ from tclearn.fl.readers.suffixes import (
     WORKBOOK_SUFFIXES,
     suffix_of,
 )
-from tclearn.fl.readers.text import split_words
+from tclearn.text import split_words
 
 from ..schema.data_section import (
     EACH_ROW,

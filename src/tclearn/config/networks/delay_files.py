@@ -9,7 +9,7 @@ from itertools import islice, takewhile
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from tclearn.fl.readers.missing_values import is_missing_marker
+from tclearn.datasets.cells.usual_markers import is_missing_marker
 
 from ..errors import ScenarioError, sanitise_input
 from ..schema import units

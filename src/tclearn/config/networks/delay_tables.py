@@ -5,10 +5,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from tclearn.datasets.cells.usual_markers import is_missing_marker
+from tclearn.datasets.formats.small_tables import read_rows
+from tclearn.datasets.formats.text_rows import Row
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.missing_values import is_missing_marker
-from tclearn.fl.readers.small_tables import read_rows
-from tclearn.fl.readers.text_rows import Row
 
 from ..errors import ScenarioError
 from ..inputs.input_files import read_bytes

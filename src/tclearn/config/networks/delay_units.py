@@ -9,7 +9,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from tclearn.fl.readers.text import fold_text
+from tclearn.text import fold_text
 
 from ..schema import units
 from .delay_tables import DELAY_NAME

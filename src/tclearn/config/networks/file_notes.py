@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from tclearn.fl.readers.missing_values import as_number
+from tclearn.fl.columns.missing_values import as_number
 from tclearn.formatting.humanize import abbreviate_names
 
 from ..errors import sanitise_input

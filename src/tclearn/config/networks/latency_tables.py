@@ -14,8 +14,8 @@ from itertools import islice, permutations
 from pathlib import Path
 from typing import Final, NamedTuple, TypeAlias
 
-from tclearn.fl.readers.missing_values import is_missing_marker
-from tclearn.fl.readers.text import fold_text, split_words
+from tclearn.datasets.cells.usual_markers import is_missing_marker
+from tclearn.text import fold_text, split_words
 
 from ..errors import ScenarioError, sanitise_input
 from ..names.site_names import hospital_name

@@ -15,7 +15,7 @@ from pydantic import (
     model_validator,
 )
 
-from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
+from tclearn.datasets.files.suffixes import TABLE_SUFFIXES
 
 from ..schema.fields import (
     PATH_MAX,

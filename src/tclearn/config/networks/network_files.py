@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Any, Final
 from xml.etree import ElementTree
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.readers.encodings import recognise_unicode
-from tclearn.fl.readers.text import fold_text, split_words
+from tclearn.datasets.files.encodings import recognise_unicode
+from tclearn.text import fold_text, split_words
 
 from ..errors import ScenarioError, sanitise_input
 from ..inputs.input_files import read_bytes, read_file
@@ -73,7 +73,7 @@ _ATTRIBUTES: Final = {
     "jitter": "jitter",
     "bandwidth": "bandwidth",
 }
-"""The supported attributes of an edge, by their `fl.readers.text.fold_text` names."""
+"""The supported attributes of an edge, by their `tclearn.text.fold_text` names."""
 
 _TRIP_WORDS: Final = frozenset(
     {"rtt", "srtt", "avgrtt", "ping", "round", "trip", "roundtrip", "one", "way", "oneway"}

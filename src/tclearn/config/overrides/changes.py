@@ -6,7 +6,7 @@ from copy import deepcopy
 from typing import Any, Final, NamedTuple
 from warnings import warn
 
-from tclearn.fl.readers.text import normalise_text
+from tclearn.text import normalise_text
 
 from ..errors import DroppedSettingWarning, ScenarioError, sanitise_input
 from ..mistakes import Mistake, Place

@@ -3,7 +3,11 @@
 from collections.abc import Collection, Mapping
 from typing import Any, Final
 
-from tclearn.fl.semantics import CURRENT_SEMANTICS, FIRST_WITH_AUTO_TIMEOUTS, LAST_WITH_PAST_RULES
+from tclearn.datasets.semantics import (
+    CURRENT_SEMANTICS,
+    FIRST_WITH_AUTO_TIMEOUTS,
+    LAST_WITH_PAST_RULES,
+)
 
 from ..mistakes import Path
 from ..networks.network import IDEAL_NETWORK

@@ -30,7 +30,7 @@ from ruamel.yaml.reader import Reader, ReaderError
 from ruamel.yaml.representer import SafeRepresenter
 from ruamel.yaml.resolver import VersionedResolver
 
-from tclearn.fl.readers.text import normalise_text
+from tclearn.text import normalise_text
 
 from ..errors import ScenarioError, sanitise_input
 from ..inputs.input_files import read_file

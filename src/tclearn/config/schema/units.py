@@ -13,7 +13,7 @@ from decimal import Context, Decimal
 from functools import lru_cache
 from typing import Final
 
-from tclearn.fl.readers.text import ascii_digits, normalise_text
+from tclearn.text import ascii_digits, normalise_text
 
 from ..errors import ScenarioError, sanitise_input
 

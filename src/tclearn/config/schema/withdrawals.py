@@ -7,7 +7,7 @@ from typing import Annotated, Final, TypeAlias
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
-from tclearn.fl.readers.suffixes import TABLE_SUFFIXES
+from tclearn.datasets.files.suffixes import TABLE_SUFFIXES
 
 from ..errors import ScenarioError
 from .fields import HospitalRef, Listed, Round, Section, refusal

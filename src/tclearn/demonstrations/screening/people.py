@@ -8,12 +8,12 @@ from typing import Final
 import numpy as np
 
 from tclearn.config.errors import ScenarioError
+from tclearn.datasets.sources import from_csv
+from tclearn.datasets.tables.known_tables import OASIS
 from tclearn.fl.data import Dataset, Fractions, Iid, Samples, breast_cancer, build_cohort, divide
 from tclearn.fl.data.ageing import ageing
-from tclearn.fl.data.builtin_datasets import OASIS
 from tclearn.fl.data.dataset import Rows
-from tclearn.fl.data.sources import from_csv
-from tclearn.fl.readers.text import csv_text
+from tclearn.formatting.spreadsheet import csv_text
 
 COHORTS: Final[Mapping[str, Callable[[], Dataset]]] = {
     "breast-cancer": breast_cancer,

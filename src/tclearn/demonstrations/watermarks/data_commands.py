@@ -8,8 +8,8 @@ import typer
 from tclearn.cli_toolkit.command import command
 from tclearn.cli_toolkit.options import DecimalOption
 from tclearn.exit_status import ExitStatus
-from tclearn.fl.readers.text import normalise_text
 from tclearn.formatting.parts import Facts, Output
+from tclearn.text import normalise_text
 
 commands = typer.Typer()
 
@@ -111,7 +111,7 @@ def seal(
 ) -> Output:
     """Sign a data file, so that its users can detect changes."""
     from tclearn.crypto.keys.signature import private_key
-    from tclearn.fl.data.arrays import read_arrays
+    from tclearn.datasets.arrays import read_arrays
     from tclearn.loading.data_seals import ALGORITHM, sign_data_file, signature_path
     from tclearn.osutil.files import write_new, write_patient_file
 
@@ -173,7 +173,7 @@ def unseal(
 
     Exit status: 0 written, 2 they were changed or carry no seal.
     """
-    from tclearn.fl.data.arrays import read_arrays
+    from tclearn.datasets.arrays import read_arrays
     from tclearn.loading.data_seals import public_key
     from tclearn.osutil.files import write_patient_file
 

@@ -14,17 +14,18 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from tclearn.fl.data.advice.missing_codes import missing_codes
-from tclearn.fl.data.arrays import read_arrays
-from tclearn.fl.data.sources import read_table
-from tclearn.fl.data.spec import TableSpec
+from tclearn.datasets.arrays import read_arrays
+from tclearn.datasets.cells.measurements import describe_ambiguity, typed_numbers
+from tclearn.datasets.cells.numbers import Numbers, infer_decimal_separator, parse_numbers
+from tclearn.datasets.cells.table import Table, is_text
+from tclearn.datasets.checks.missing_codes import missing_codes
+from tclearn.datasets.files.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
+from tclearn.datasets.sources import read_table
+from tclearn.datasets.tables.spec import TableSpec
+from tclearn.fl.columns.rules import DecimalSeparator
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.measurements import describe_ambiguity, typed_numbers
-from tclearn.fl.readers.numbers import Numbers, infer_decimal_separator, parse_numbers
-from tclearn.fl.readers.rules import DecimalSeparator
-from tclearn.fl.readers.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
-from tclearn.fl.readers.table import Table, is_text
-from tclearn.fl.readers.text import csv_text, normalise_text
+from tclearn.formatting.spreadsheet import csv_text
+from tclearn.text import normalise_text
 
 from .errors import MarkError
 from .id_names import names_id

@@ -6,8 +6,8 @@ from typing import Final
 
 import numpy as np
 
-from tclearn.fl.data.arrays import read_arrays
-from tclearn.fl.readers.rules import DecimalSeparator
+from tclearn.datasets.arrays import read_arrays
+from tclearn.fl.columns.rules import DecimalSeparator
 
 from .data_files import (
     find_images,

@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from tclearn.fl.readers.text import split_words
+from tclearn.text import split_words
 
 _SITES: Final = (
     *("site", "hospital", "clinic", "centre", "center", "institution", "institute", "facility"),

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import digest
-from tclearn.fl.readers.encodings import decode_text
+from tclearn.datasets.files.encodings import decode_text
 from tclearn.ledger.storage.durability import create_file, read_regular, replace_file
 
 from .errors import MarkError

@@ -8,10 +8,10 @@ from typing import Any
 from tclearn.analysis.ending.tables import list_poisoners, read_tables
 from tclearn.consensus.statements import NO_CANDIDATE
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
-from tclearn.fl.readers.text import csv_text
 from tclearn.formatting.humanize import percent, plural, seconds, short_digest
 from tclearn.formatting.parts import Facts, Output, Part, Table, good
 from tclearn.formatting.shell import quote_word
+from tclearn.formatting.spreadsheet import csv_text
 from tclearn.ledger.audit.inclusion import ProvenRecord
 from tclearn.ledger.audit.owners import identify_replica
 from tclearn.ledger.audit.target import BLOBS_FOLDER

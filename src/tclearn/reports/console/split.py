@@ -6,8 +6,8 @@ G is the shared validation set, and T the test set.
 from dataclasses import asdict
 
 from tclearn.config.scenario import Scenario
+from tclearn.datasets.checks.summary import summarise_set
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.advice.summary import summarise_set
 from tclearn.fl.data.normalisation import choose_methods
 from tclearn.formatting.parts import Output
 from tclearn.loading.data import cohort_seed, divide_dataset, load_dataset, plan_preparation

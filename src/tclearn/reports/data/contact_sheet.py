@@ -12,10 +12,10 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from tclearn.datasets.images.copies import name_image
+from tclearn.datasets.images.label_shares import IGNORED_NAME, LabelCounts, count_labels
 from tclearn.fl.data import Dataset, FittedPreprocessing
 from tclearn.fl.data.dataset import Rows
-from tclearn.fl.data.images.copies import name_image
-from tclearn.fl.data.images.label_shares import IGNORED_NAME, LabelCounts, count_labels
 from tclearn.fl.data.preprocessing import fit_preprocessing
 from tclearn.fl.errors import DataError
 from tclearn.formatting.humanize import plural, printable

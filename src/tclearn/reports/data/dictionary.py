@@ -10,26 +10,27 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 
 from tclearn.config.errors import sanitise_input
+from tclearn.datasets.checks.dictionary import ColumnSummary, ValueSummary
+from tclearn.datasets.checks.presenting import join_findings
+from tclearn.datasets.checks.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.advice.dictionary import ColumnSummary, ValueSummary
-from tclearn.fl.data.advice.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.fl.data.arrivals import format_day
-from tclearn.fl.data.findings import REMARK, join_findings
+from tclearn.fl.data.findings import REMARK
 from tclearn.fl.data.patient_groups import repeat_count
-from tclearn.fl.readers.text import format_names
 from tclearn.fl.row_counts import RowCounts
 from tclearn.formatting.humanize import describe_sides, plural, shorten_names
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Paragraph, Part, Span, Table, Verbatim
 from tclearn.formatting.terminal import GAP
 from tclearn.loading.data_check import DataCheck, inspect_data
+from tclearn.text import format_names
 
 from .image_tables import image_figures, image_grids
 
 if TYPE_CHECKING:
     from pandas import DataFrame
 
-    from tclearn.fl.data.targets import EventCounts
+    from tclearn.datasets.tables.targets import EventCounts
 
 COLUMNS_MAX: Final = 60
 """The most columns that are printed; frames and JSON have all."""

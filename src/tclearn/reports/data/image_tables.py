@@ -5,9 +5,9 @@ from typing import Any, Final
 
 import numpy as np
 
+from tclearn.datasets.images.intensities import measure_intensities
+from tclearn.datasets.images.label_shares import LabelCounts, count_labels
 from tclearn.fl.data import Dataset, Preparation
-from tclearn.fl.data.images.intensities import measure_intensities
-from tclearn.fl.data.images.label_shares import LabelCounts, count_labels
 from tclearn.fl.data.normalisation import Method, choose_methods
 from tclearn.fl.tasks.segmentation import Segmentation
 

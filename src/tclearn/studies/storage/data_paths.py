@@ -11,7 +11,7 @@ from typing import Any
 from tclearn.config.schema.data_section import DATA_SETS
 from tclearn.config.schema.short_forms import expand_path
 from tclearn.config.schema.withdrawals import LIST_SUFFIXES
-from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
+from tclearn.datasets.files.suffixes import FOLDER_SUFFIX
 from tclearn.simulation.runs.stored.recorded import relative_path
 
 

@@ -72,7 +72,7 @@ def add(
     ] = None,
 ) -> Output:
     """Owner: encrypt visits into a vault."""
-    from tclearn.fl.readers.text import normalise_text
+    from tclearn.text import normalise_text
 
     from .files import ModelFile, fingerprint, read
     from .owner import VaultOwner
@@ -232,8 +232,8 @@ def volunteer(
     ] = None,
 ) -> Output:
     """Owner: release agreed columns for training, pseudonymised."""
-    from tclearn.fl.readers.text import normalise_text
     from tclearn.osutil.files import write_patient_file
+    from tclearn.text import normalise_text
 
     from . import volunteering
     from .owner import VaultOwner
@@ -285,7 +285,7 @@ def remove(
 
 
 def _names(text: str, option: str) -> list[str]:
-    from tclearn.fl.readers.text import normalise_text
+    from tclearn.text import normalise_text
 
     names = [normalise_text(name) for name in text.split(",")]
     if not all(names):

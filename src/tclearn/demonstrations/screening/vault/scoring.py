@@ -24,10 +24,10 @@ from tclearn.crypto.homomorphic.ckks import (
     Encrypted,
     encrypt_to,
 )
+from tclearn.datasets.cells.codes import match_categories
+from tclearn.fl.columns.missing_values import MissingValues
+from tclearn.fl.columns.rules import ColumnRule, DateOrder
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.codes import match_categories
-from tclearn.fl.readers.missing_values import MissingValues
-from tclearn.fl.readers.rules import ColumnRule, DateOrder
 
 from .errors import VaultError
 
@@ -94,7 +94,7 @@ class ModelColumn:
 
 
 def model_columns(preprocessing: Mapping[str, Any]) -> tuple[ModelColumn, ...]:
-    """Return the columns of a preprocessing as in `fl.models.pipeline`."""
+    """Return the columns of a preprocessing as in `datasets.prediction.pipeline`."""
     bounds = _find_bounds(preprocessing)
     return tuple(
         ModelColumn(
@@ -144,7 +144,7 @@ def respell_categories(visit: Ciphertexts, columns: Sequence[ModelColumn]) -> Ci
 def fold_weights(
     weights: Sequence[float], bias: float, preprocessing: Mapping[str, Any]
 ) -> dict[Term, float]:
-    """Return the weight of each term, for a linear score of features as in `fl.models.pipeline`.
+    """Return the weight of each term, for a linear score of features as in `PreprocessingModel`.
 
     A flag has two values, so it is clipped exactly. The clipping of a number is not linear, so the
     score is the model's only within the `bounds` of each column.

@@ -6,17 +6,17 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from tclearn.fl.data.sources import read_table
-from tclearn.fl.data.spec import TableSpec
+from tclearn.datasets.cells.codes import match_categories
+from tclearn.datasets.cells.conversions import text_at
+from tclearn.datasets.cells.measurements import read_measurements
+from tclearn.datasets.cells.numbers import infer_decimal_separator
+from tclearn.datasets.cells.table import Table, is_text
+from tclearn.datasets.sources import read_table
+from tclearn.datasets.tables.spec import TableSpec
+from tclearn.fl.columns.missing_values import MissingValues
+from tclearn.fl.columns.rules import ColumnRule, DecimalSeparator
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.cells import text_at
-from tclearn.fl.readers.codes import match_categories
-from tclearn.fl.readers.measurements import read_measurements
-from tclearn.fl.readers.missing_values import MissingValues
-from tclearn.fl.readers.numbers import infer_decimal_separator
-from tclearn.fl.readers.rules import ColumnRule, DecimalSeparator
-from tclearn.fl.readers.table import Table, is_text
-from tclearn.fl.readers.text import format_names, normalise_text, quote_cell
+from tclearn.text import format_names, normalise_text, quote_cell
 
 from .errors import VaultError
 from .files import VISITS_MAX

@@ -11,10 +11,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from tclearn.fl.data.sources import read_table
-from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.readers.cells import as_text
-from tclearn.fl.readers.text import csv_text, format_names, split_words
+from tclearn.datasets.cells.conversions import as_text
+from tclearn.datasets.sources import read_table
+from tclearn.datasets.tables.spec import TableSpec
+from tclearn.formatting.spreadsheet import csv_text
+from tclearn.text import format_names, split_words
 
 from .errors import VaultError
 

@@ -14,9 +14,9 @@ from tclearn.fl.evaluation.performance import Evaluation, Metric
 from tclearn.fl.evaluation.sampling_error import jackknife, standard_error
 from tclearn.fl.evaluation.scoring import Score, tally
 from tclearn.fl.models.model import from_bytes
-from tclearn.fl.readers.text import quote_cell
 from tclearn.fl.tasks import CLASSIFICATION, Tallies, Task
 from tclearn.formatting.humanize import percent
+from tclearn.text import quote_cell
 
 from ...coalition.bootstrap import Coalition
 from ...coalition.evaluation import HeldOutScores

@@ -1,8 +1,8 @@
 """Reads and divides the data of a stored run again, and checks the result against its genesis."""
 
 from tclearn.config.scenario import Scenario
+from tclearn.datasets.semantics import LAST_WITH_PAST_RULES
 from tclearn.fl.data import Cohort
-from tclearn.fl.semantics import LAST_WITH_PAST_RULES
 from tclearn.ledger.audit.coverage import FIRST_RECOMPUTED_FORMAT
 from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.genesis import Genesis

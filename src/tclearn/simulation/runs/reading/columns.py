@@ -6,7 +6,7 @@ from io import TextIOWrapper
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.fl.readers.text import unescape_cell
+from tclearn.formatting.spreadsheet import unescape_cell
 from tclearn.ledger.storage.durability import open_regular
 
 from ..errors import ReportError

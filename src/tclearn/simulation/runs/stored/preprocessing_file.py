@@ -14,13 +14,13 @@ from pathlib import Path
 from typing import Any, Final
 
 from tclearn.crypto.digest import sha256
+from tclearn.fl.columns.codebook import Codebook, Entry
+from tclearn.fl.columns.missing_ranges import MissingRange
+from tclearn.fl.columns.missing_values import MissingValues
+from tclearn.fl.columns.rules import ColumnRule, Separators
 from tclearn.fl.data.dataset import PixelNames
-from tclearn.fl.data.images.profile import ImageProfile
+from tclearn.fl.data.image_profile import ImageProfile
 from tclearn.fl.data.model_inputs import ModelInputs
-from tclearn.fl.readers.codebook import Codebook, Entry
-from tclearn.fl.readers.missing_ranges import MissingRange
-from tclearn.fl.readers.missing_values import MissingValues
-from tclearn.fl.readers.rules import ColumnRule, Separators
 from tclearn.fl.tasks import CLASSIFICATION, TASKS, Task
 from tclearn.fl.tasks.regression import Regression
 from tclearn.ledger.errors import StoreError

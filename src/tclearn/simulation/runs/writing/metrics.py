@@ -7,7 +7,7 @@ from math import isnan
 from pathlib import Path
 from typing import Any
 
-from tclearn.fl.readers.text import csv_text
+from tclearn.formatting.spreadsheet import csv_text
 from tclearn.ledger.errors import StoreError
 
 from ...coalition.learning.training.update_log import UpdateRow

@@ -1,0 +1,147 @@
+"""Writes the declarations of findings into the column rules of a scenario."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from tclearn.fl.data.dataset import Dataset
+from tclearn.fl.data.findings import STOP, Declaration, Finding
+from tclearn.fl.errors import DataError
+from tclearn.text import format_names
+
+from ..cells.table import Table
+from ..tables.columns import strip_file_name
+from ..tables.spec import TableSpec
+from .column_inference import infer_classes
+from .column_warnings import examine_data
+from .spellings import ANY_CASE
+
+Declared = tuple[str, Declaration]
+"""A column with its declaration."""
+
+
+class SettledTable(NamedTuple):
+    """A table whose clear findings are declared."""
+
+    spec: TableSpec
+    dataset: Dataset
+    findings: list[Finding]
+    """The findings that remain."""
+    declarations: list[Declared]
+
+
+def declare_findings(
+    table: Table,
+    spec: TableSpec,
+    read: Callable[[TableSpec], Dataset],
+    *,
+    given: TableSpec,
+    confirmed: Sequence[str],
+) -> SettledTable:
+    """Add the declarations of a table's findings to its rules, until no new one is revealed.
+
+    A declaration that overrules `given`, the user's own rules, or with which `read` fails, becomes
+    a stop.
+    """
+    # The spellings of classes were merged when the label was read, because it is unreadable else.
+    made = [(name, ANY_CASE) for name in spec.any_case if name not in given.any_case]
+    kept = {*given.categories, *given.limits, *given.units, *given.dates}
+    dataset, batch_size = read(spec), None
+    refusals: dict[str, str] = {}
+    while True:  # each pass makes or refuses a new declaration, or begins to try them singly
+        findings = examine_data(dataset, spec, confirmed)
+        pending = [entry for entry in list_declarations(findings) if entry not in made]
+        overruling = (name for name, to in pending if to.key in ("test", "columns.drop"))
+        refusals |= dict.fromkeys(kept.intersection(overruling), "remove your other rule for it")
+        batch = [entry for entry in pending if entry[0] not in refusals][:batch_size]
+        if not batch:
+            break
+        extended = apply_declarations(spec, batch)
+        if spec.label in dict(batch):  # only two classes may be left
+            extended = infer_classes(table, extended)
+        try:
+            spec, dataset, made = extended, read(extended), made + batch
+        except DataError as error:
+            if len(batch) == 1:
+                refusals[batch[0][0]] = strip_file_name(table, error)
+            batch_size = 1
+
+    remaining = [
+        replace(
+            finding,
+            text=f"{finding.text}; but then, {refusals[finding.name]}",
+            effect=STOP,
+            cause="",
+        )
+        if isinstance(finding.effect, Declaration) and finding.name in refusals
+        else finding
+        for finding in findings
+    ]
+    return SettledTable(spec, dataset, remaining, made)
+
+
+def list_declarations(findings: Iterable[Finding]) -> list[Declared]:
+    """Return the declarations among some findings; a column that is dropped needs no other."""
+    pairs = [
+        (entry.name, entry.effect) for entry in findings if isinstance(entry.effect, Declaration)
+    ]
+    dropped = {name for name, declaration in pairs if declaration.key == "columns.drop"}
+    return [(name, to) for name, to in pairs if name not in dropped or to.key == "columns.drop"]
+
+
+def apply_declarations(spec: TableSpec, batch: Iterable[Declared]) -> TableSpec:
+    """Return the rules of a table with some declarations."""
+    for name, declaration in batch:
+        match declaration.key:
+            case "test":
+                spec = replace(_without_rules(spec, name), test={name: declaration.values})
+            case "columns.drop":
+                where = {key: codes for key, codes in spec.missing_where.items() if key != name}
+                spec = replace(
+                    _without_rules(spec, name),
+                    drop=(*_without(spec.drop, name), name),
+                    missing_where=where,
+                )
+            case "columns.any_case":
+                spec = replace(spec, any_case=(*spec.any_case, name))
+            case "missing.where":
+                codes = (*spec.missing_where.get(name, ()), *declaration.values)
+                spec = replace(spec, missing_where={**spec.missing_where, name: codes})
+                if name in (*spec.outcomes, spec.censoring_time):
+                    spec = replace(spec, drop_rows=(*_without(spec.drop_rows, name), name))
+    return spec
+
+
+def _without_rules(spec: TableSpec, name: str) -> TableSpec:
+    """Remove the rules that only a feature can have."""
+    return replace(
+        spec,
+        categories=_without(spec.categories, name),
+        any_case=_without(spec.any_case, name),
+        limits=_without(spec.limits, name),
+        units={other: unit for other, unit in spec.units.items() if other != name},
+    )
+
+
+def _without(names: Sequence[str], name: str) -> tuple[str, ...]:
+    return tuple(other for other in names if other != name)
+
+
+def explain_declarations(declarations: Iterable[Declared]) -> Iterator[tuple[str, str]]:
+    """Yield what was declared and why, and how to undo it; columns with one cause are joined."""
+    columns: dict[Declaration, list[str]] = {}
+    for name, declaration in declarations:
+        columns.setdefault(declaration, []).append(name)
+    for declaration, names in columns.items():
+        codes = ", ".join(declaration.values)
+        action = {
+            "test": f"marks the test set with {codes}",
+            "missing.where": f"is missing where it is {codes}",
+            "columns.any_case": "is read in any letter case",
+            "columns.drop": "is left out",
+        }[declaration.key]
+        subject = f"{'each of ' if names[1:] else ''}{format_names(names)}"
+        yield (
+            f"{subject} {action}: {declaration.reason}",
+            f"move it from {declaration.key} to confirmed",
+        )

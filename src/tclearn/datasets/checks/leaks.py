@@ -1,0 +1,265 @@
+"""Finds features that leak the outcome.
+
+A feature leaks if its values, or whether they are missing, give the outcome. An exact leak is
+dropped. A near leak is a stop, because only the user can tell it from an excellent test.
+
+If a time of survival counts from an earlier origin, such as birth, nobody's event precedes their
+entry. The entry then predicts the time although it says nothing about the risk. Its sign is that
+it never exceeds the time of its own row, although it exceeds those of many others.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.fl.data.dataset import Dataset, Labels, Measurements, Rows
+from tclearn.fl.data.findings import REMARK, STOP, Declaration, Finding
+
+_ROWS_MAX: Final = 20_000
+"""The most rows that are sampled to test whether a column predicts the outcome alone."""
+_CLASSES_MAX: Final = 10
+"""The most classes that are each tested against all others."""
+_EXACT_MINORITY_MIN: Final = 20
+_NEAR_MINORITY_MIN: Final = 10
+"""The fewest rows of the smaller class from which a leak is exact, or near."""
+_ROWS_PER_CATEGORY_MIN: Final = 5
+"""Smaller categories would fit any outcome."""
+_EXACT_CORRELATION_MIN: Final = 0.995
+_NEAR_CORRELATION_MIN: Final = 0.98
+"""Spearman's rho with a numeric outcome."""
+_GAP_CORRELATION_MIN: Final = 0.7
+"""The correlation of a class with having a value, as deaths have with their cause."""
+_CODES_MAX: Final = 50
+_P_VALUE_MAX: Final = 1e-9
+"""It is tiny because strong risk factors reach far below 1 %."""
+_COPIED_SHARE_MIN: Final = 0.9
+_SAME_TIME_SHARE_MIN: Final = 0.25
+"""Another endpoint is censored on the same day as the first, in at least this share of rows."""
+_ENTRY_ROWS_MIN: Final = 20
+_NOTED_ENTRY_ROWS_MIN: Final = 3
+"""The rows that must exceed shuffled times for a stop, and for a remark. With fewer, an entry says
+little about the time."""
+_ERROR_SHARE_MAX: Final = 0.05
+"""The share of those rows that may exceed their own time, through typing errors."""
+
+_DROP: Final = Declaration(
+    "columns.drop", "it alone gives the outcome, so it is hardly known before the outcome"
+)
+_QUESTION: Final = "was it known before the outcome? If not, list it under data.columns.drop"
+
+
+class Outcomes(NamedTuple):
+    """The columns that are predicted, by their kind."""
+
+    classes: Sequence[Labels]
+    numbers: Sequence[Measurements]
+
+
+class _Limits(NamedTuple):
+    """How good a rule on one column must be to count as a leak."""
+
+    exact_accuracy: float
+    """The errors must also be few beside the smaller class, which is easy to get right if rare."""
+    near_balanced_accuracy: float
+    near_minority_share: float
+    """Or else the most errors of a near leak, as a share of the smaller class."""
+
+
+_OF_CODES: Final = _Limits(0.995, 0.95, 1 / 3)
+_OF_MEASUREMENTS: Final = _Limits(0.998, 0.975, 0.15)
+"""These are stricter, because a threshold on a good laboratory test is often right."""
+_EXACT_MINORITY_SHARE: Final = 0.05
+_NEAR_ACCURACY_MIN: Final = 0.975
+
+
+class _Fit(NamedTuple):
+    """A rule by which a column gives a class, at least nearly."""
+
+    is_exact: bool
+    accuracy: float
+
+
+def list_outcomes(dataset: Dataset) -> Outcomes:
+    """Return the label, or else the targets, of which those with two values count as classes."""
+    if dataset.targets is None:
+        return Outcomes([dataset.labels], [])
+    classes, numbers = [], []
+    for column in dataset.targets.T if dataset.targets.ndim == 2 else ():
+        values, codes = np.unique(column, return_inverse=True)
+        if len(values) <= 2:
+            classes.append(codes)
+        else:
+            numbers.append(column.astype(np.float64))
+    return Outcomes(classes, numbers)
+
+
+def sample_rows(count: int) -> Rows:
+    """Return evenly spaced rows, enough to judge a column by."""
+    return np.linspace(0, count - 1, min(count, _ROWS_MAX)).round().astype(np.int64)
+
+
+def _correlate(one: Measurements, other: Measurements) -> float:
+    """Return the correlation in the rows that have both values; 0 if either is constant."""
+    pairs = np.array((one, other), np.float64)[:, ~np.isnan(one) & ~np.isnan(other)]
+    if not pairs.size or not np.ptp(pairs, axis=1).all():
+        return 0.0
+    return float(np.corrcoef(pairs[0], pairs[1])[0, 1])
+
+
+def find_leak(dataset: Dataset, index: int, outcomes: Outcomes) -> Iterator[Finding]:
+    """Yield the finding on a feature that gives the outcome, if it does."""
+    name, category_count = dataset.feature_names[index], len(dataset.categories.get(index, ()))
+    rows = sample_rows(len(dataset))
+    column = np.asarray(dataset.measurements[rows, index], np.float64)
+    fits = [
+        fit
+        for labels in outcomes.classes
+        for fit in _predict_alone(column, labels[rows], category_count)
+    ]
+    present = ~np.isnan(column)
+    if outcomes.numbers and len(flags := np.unique(column[present])) == 2:  # it may cut a number
+        classes = (column[present] == flags[1]).astype(np.int64)
+        for target in outcomes.numbers:
+            fits += _predict_alone(target[rows][present], classes, 0)
+    if fits:
+        is_exact, accuracy = max(fits)
+        text = f"alone predicts the outcome for {100 * accuracy:.1f} % of the rows: {_QUESTION}"
+        yield Finding(name, text, _DROP if is_exact else STOP)
+    elif _implies_class(column, category_count, outcomes, rows):
+        yield Finding(name, f"has a value whose many rows all have one outcome: {_QUESTION}")
+    for target in () if category_count else outcomes.numbers:
+        # The targets are stored in 32 bits, so equal numbers stay equal only in that type.
+        values = column.astype(np.float32).astype(np.float64)
+        found = _compare_with_number(name, values, target[rows], dataset.task.name == "survival")
+        yield from (finding for finding in found if not fits or finding.effect == _DROP)
+
+
+def _implies_class(
+    values: Measurements, category_count: int, outcomes: Outcomes, rows: Rows
+) -> bool:
+    """Whether all rows with one code, or with any value, have one class, far beyond chance."""
+    present = ~np.isnan(values)
+    distinct = np.unique(values[present])
+    # Only categories and flags are tested: a top grade may rightly imply the outcome.
+    codes = distinct[:_CODES_MAX] if category_count or len(distinct) == 2 else ()
+    for labels in (labels[rows] for labels in outcomes.classes):
+        for group in (
+            labels[members] for members in (present, *(values == code for code in codes))
+        ):
+            is_pure = len(group) >= _EXACT_MINORITY_MIN and not np.ptp(group)
+            if is_pure and (labels == group[0]).mean() ** len(group) <= _P_VALUE_MAX:
+                return True
+    return False
+
+
+def _compare_with_number(
+    name: str, values: Measurements, target: Measurements, is_time: bool
+) -> Iterator[Finding]:
+    """Yield the finding on a column that follows a numeric outcome, or precedes its time."""
+    is_rare = target != np.median(target)  # two columns may both be mostly 0
+    equal_share = (values == target)[is_rare].mean()
+    strength = _correlate_ranks(values, target)
+    if strength >= _NEAR_CORRELATION_MIN:
+        text = f"alone predicts the outcome, in the same order: {_QUESTION}"
+        yield Finding(name, text, _DROP if strength >= _EXACT_CORRELATION_MIN else STOP)
+    elif equal_share >= _COPIED_SHARE_MIN:
+        yield Finding(name, f"nearly always equals the outcome: {_QUESTION}", STOP)
+    elif (
+        is_time
+        and equal_share >= _SAME_TIME_SHARE_MIN
+        and len(np.unique(target)) > 2 * _CLASSES_MAX
+    ):
+        fact = "often equals the time of follow-up, like that of another endpoint"
+        yield Finding(name, f"{fact}: list it and its event under data.columns.drop", STOP)
+    elif is_time:
+        expected = np.searchsorted(np.sort(target), values[~np.isnan(values)]).sum() / len(target)
+        is_below = (values > target).sum() <= _ERROR_SHARE_MAX * expected
+        if is_below and expected >= _NOTED_ENTRY_ROWS_MIN:
+            text = (
+                "never exceeds the time, like the start of follow-up or a duration that the event "
+                "cuts short, and would give noise a high score: subtract a start from the time, or "
+                "list it under data.columns.drop, with columns such as the year of birth"
+            )
+            yield Finding(name, text, STOP if expected >= _ENTRY_ROWS_MIN else REMARK)
+
+
+def _correlate_ranks(values: Measurements, target: Measurements) -> float:
+    """Return Spearman's rho without its sign: 1 for the target in another unit or scale."""
+    present = ~np.isnan(values)
+    if present.sum() < _EXACT_MINORITY_MIN:
+        return 0
+    return abs(_correlate(_rank(values[present]), _rank(target[present])))
+
+
+def _rank(values: Measurements) -> Measurements:
+    _, codes, counts = np.unique(values, return_inverse=True, return_counts=True)
+    return np.asarray((counts.cumsum() - counts / 2)[codes], np.float64)
+
+
+def _predict_alone(values: Measurements, labels: Labels, category_count: int) -> Iterator[_Fit]:
+    """Yield a fit for each rule by which a column tells a class in nearly all rows."""
+    missing = np.isnan(values)
+    classes = np.flatnonzero(np.bincount(labels))[:_CLASSES_MAX]
+    for members in (labels == label for label in classes if missing.any()):
+        yield from _fit_groups(missing.astype(np.int64), members)
+        is_ample = min(members.sum(), (~members).sum()) >= _NEAR_MINORITY_MIN
+        if is_ample and abs(_correlate(1.0 * missing, 1.0 * members)) >= _GAP_CORRELATION_MIN:
+            agreement = float((missing == members).mean())
+            yield _Fit(is_exact=False, accuracy=max(agreement, 1 - agreement))
+    if (~missing).sum() < _EXACT_MINORITY_MIN:
+        return
+
+    distinct, codes = np.unique(values[~missing], return_inverse=True)
+    labels = labels[~missing]
+    if category_count or len(distinct) <= 2:
+        for label in classes if _ROWS_PER_CATEGORY_MIN * len(distinct) <= len(codes) else ():
+            yield from _fit_groups(codes, labels == label)
+        return
+
+    # One of several classes may just be easy, so a leak has a threshold between all of them.
+    present = np.flatnonzero(np.bincount(labels))[:_CLASSES_MAX]
+    by_size = sorted(present, key=lambda label: codes[labels == label].mean())
+    limits = _OF_CODES if len(distinct) <= _CLASSES_MAX else _OF_MEASUREMENTS
+    fits: list[_Fit] = []
+    for count in range(1, len(by_size)):
+        is_low = np.isin(labels, by_size[:count])
+        fits += _judge(np.bincount(codes, is_low), np.bincount(codes, ~is_low), limits)
+        if len(fits) < count:
+            return
+    yield from sorted(fits)[:1]
+
+
+def _fit_groups(codes: Labels, members: NDArray[np.bool_]) -> Iterator[_Fit]:
+    """Judge the rules that take some unordered groups for the members of a class."""
+    inside, outside = np.bincount(codes, members), np.bincount(codes, ~members)
+    order = np.argsort(outside / np.maximum(inside + outside, 1))
+    limits = _OF_CODES
+    if _ROWS_PER_CATEGORY_MIN * len(order) > min(inside.sum(), outside.sum()):
+        limits = limits._replace(near_balanced_accuracy=np.inf)  # a rare class lies in few groups
+    return _judge(inside[order], outside[order], limits)
+
+
+def _judge(inside: Measurements, outside: Measurements, limits: _Limits) -> Iterator[_Fit]:
+    """Yield the fit of the rule that takes the first groups for a class, if that is a leak.
+
+    Args:
+        inside: The rows of the class in each group.
+        outside: The other rows in each group.
+    """
+    size, other_size = inside.sum(), outside.sum()
+    minority = min(size, other_size)
+    if minority < _NEAR_MINORITY_MIN:
+        return
+    missed, mistaken = size - inside.cumsum(), outside.cumsum()
+    error_count = (missed + mistaken).min()
+    accuracy = float(1 - error_count / (size + other_size))
+    balanced_accuracy = 1 - (missed / size + mistaken / other_size).min() / 2
+    is_close = error_count <= _EXACT_MINORITY_SHARE * minority and minority >= _EXACT_MINORITY_MIN
+    if is_close and accuracy >= limits.exact_accuracy:
+        yield _Fit(is_exact=True, accuracy=accuracy)
+    elif balanced_accuracy >= limits.near_balanced_accuracy or (
+        accuracy >= _NEAR_ACCURACY_MIN and error_count <= limits.near_minority_share * minority
+    ):
+        yield _Fit(is_exact=False, accuracy=accuracy)

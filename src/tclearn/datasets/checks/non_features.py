@@ -1,0 +1,75 @@
+"""Finds columns that measure nothing about a patient: row numbers, ids, and traits of a site.
+
+G is the shared validation set.
+"""
+
+from collections.abc import Mapping
+from itertools import accumulate
+from typing import Final
+
+import numpy as np
+
+from tclearn.fl.data.dataset import Measurements, Rows
+from tclearn.fl.data.findings import Declaration, Finding
+from tclearn.fl.data.partition import SAMPLES_MIN
+
+VALUES_MIN: Final = 30
+"""The fewest values of a feature; with fewer, G may have none to impute from."""
+
+_HEAD_ROWS: Final = 1000
+"""The rows that are tried first, because most columns repeat a value there."""
+_LONG_ID_MIN: Final = 10**6
+"""Distinct whole numbers from here on are ids or phone numbers, if all are about equally long."""
+_STRAY_SHARE_MAX: Final = 0.02
+"""The share of a column's varying rows that may differ from their site by mistake."""
+
+
+def find_non_feature(
+    name: str, column: Measurements, by_site: Mapping[str, Rows], *, has_numbers: bool
+) -> Finding | None:
+    """Return the finding on a column that should be dropped, whatever the outcome."""
+    present = column[~np.isnan(column)]
+    if len(present) < min(VALUES_MIN, len(column) / 2):
+        return report_non_feature(name, f"only {len(present)} of {len(column)} rows have a value")
+    if has_numbers and _numbers_rows(present):
+        return report_non_feature(name, "it seems to number the rows")
+    if 1 < len(by_site) <= len(column) / SAMPLES_MIN and _describes_site(column, by_site):
+        reason = "it describes the site, and would distort the predictions of an averaged model"
+        return report_non_feature(name, reason)
+    return None
+
+
+def report_non_feature(name: str, reason: str) -> Finding:
+    """Return the finding that drops a column."""
+    text = f"{reason}: list it under data.columns.drop"
+    return Finding(name, text, Declaration("columns.drop", reason))
+
+
+def _numbers_rows(numbers: Measurements) -> bool:
+    """Whether distinct whole numbers are in order, mostly consecutive, or all long."""
+    head = numbers[:_HEAD_ROWS]
+    if (head % 1).any() or len(np.unique(head)) < len(head) or (numbers % 1).any():
+        return False
+    steps, sorted_steps = np.diff(numbers), np.diff(np.sort(numbers))
+    is_ordered = (steps > 0).all() or (steps < 0).all()
+    are_long = numbers.min() >= _LONG_ID_MIN and np.ptp(np.floor(np.log10(numbers))) <= 1
+    # Distinct measurements lie far apart; a counter has gaps only where rows were removed.
+    return bool(sorted_steps.all() and (is_ordered or are_long or np.median(sorted_steps) == 1))
+
+
+def _describes_site(column: Measurements, by_site: Mapping[str, Rows]) -> bool:
+    """Whether a column has one value at each site, such as its city or its beds.
+
+    A hospital can learn it only as a second intercept, which the average of all then cancels.
+    """
+    stray_counts = accumulate(_count_deviations(column[rows]) for rows in by_site.values())
+    if any(count > _STRAY_SHARE_MAX * len(column) for count in stray_counts):
+        return False  # as nearly all columns are after one site
+    stray_count = sum(_count_deviations(column[rows]) for rows in by_site.values())
+    return stray_count < _STRAY_SHARE_MAX * _count_deviations(column)
+
+
+def _count_deviations(column: Measurements) -> int:
+    """The number of values other than the commonest."""
+    _, counts = np.unique(column[~np.isnan(column)], return_counts=True)
+    return int(counts.sum() - counts.max(initial=0))
