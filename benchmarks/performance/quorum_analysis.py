@@ -63,8 +63,8 @@ def main() -> None:
     parser.add_argument("--networks", type=existing_folder, nargs="+", required=True)
     parser.add_argument("--limit", type=float, default=10.0)
     words = parser.parse_args()
-    for advice in missing_solvers():
-        print(f"without {advice}\n")
+    for module, gain in missing_solvers().items():
+        print(f"without {module}, which {gain}\n")
     load_solvers()
     synthetic(known_files(words.networks), words.limit)
 

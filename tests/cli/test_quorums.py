@@ -1,6 +1,7 @@
 """`tclearn quorums` as a person and as a program see it."""
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -122,6 +123,12 @@ def test_at_the_limit_the_answers_are_partial(tmp_path: Path) -> None:
     assert done.returncode == 3, done.stderr
     assert "Quorum intersection was not decided within the time limit." in done.stdout
     assert "The time limit was reached" in done.stdout
+
+
+def test_partial_answers_come_with_the_command_that_installs_a_solver(tmp_path, monkeypatch):
+    monkeypatch.setattr("tclearn.consensus.quorums.analysis.engine.find_spec", lambda _: None)
+    done = tclearn("quorums", nodes(tmp_path), "--limit", "1 us", cwd=tmp_path)
+    assert re.search(r"pysat: .* -m pip install .*python-sat", " ".join(done.stdout.split()))
 
 
 @pytest.mark.parametrize(

@@ -264,10 +264,8 @@ def test_a_solver_that_is_not_installed_is_asked_for_with_advice(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(engine, "find_spec", lambda _: None)
-    solvers = "python-sat" if sys.version_info >= (3, 15) else "ortools python-sat"
-    advice = rf"pysat is not installed; .* -m pip install {solvers} analyses large networks"
     for question in (disjoint_quorums, minimum_blocking_set, minimum_splitting_set):
-        with pytest.raises(SolverMissingError, match=advice):
+        with pytest.raises(SolverMissingError, match=r"pysat is not installed; .*`solvers`"):
             question(lopsided(3), engine=Engine.SOLVER)
     assert len(engine.missing_solvers()) == 2
     assert minimum_splitting_set(lopsided(3)).proved

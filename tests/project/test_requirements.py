@@ -7,8 +7,10 @@ import tomllib
 import pytest
 from packaging.requirements import Requirement
 
-from tclearn import installing
+from tclearn import installing, wheels
 from tclearn.cli import doctor
+from tclearn.crypto.errors import HomomorphicError
+from tclearn.crypto.homomorphic import seal
 from tests.support.places import ROOT
 from tests.support.program import environment, tclearn
 from tests.support.systems import needs_program
@@ -25,9 +27,9 @@ def test_every_later_torch_is_accepted():
     assert [each.operator for each in torch.specifier] == [">="]
 
 
-@pytest.mark.parametrize(("later", "omitted"), [(0, set()), (1, installing.LAGGING)])
+@pytest.mark.parametrize(("later", "omitted"), [(0, set()), (1, wheels.LAGGING)])
 def test_the_program_knows_which_libraries_a_python_lacks(later, omitted):
-    major, minor = installing.LAGGING_PYTHON_MAX
+    major, minor = wheels.LAGGING_PYTHON_MAX
     python = {"python_version": f"{major}.{minor + later}"}
     conditional = (each for each in REQUIRED if each.marker)
     assert {each.name for each in conditional if not each.marker.evaluate(python)} == omitted
@@ -37,7 +39,7 @@ def test_the_program_knows_which_libraries_a_python_lacks(later, omitted):
 def without_tenseal(monkeypatch):
     """This Python is too new for it."""
     version = doctor._version
-    monkeypatch.setattr(installing, "LAGGING_PYTHON_MAX", (3, 10))
+    monkeypatch.setattr(wheels, "LAGGING_PYTHON_MAX", (3, 10))
     monkeypatch.setattr(
         doctor, "_version", lambda name: None if name == "tenseal" else version(name)
     )
@@ -54,6 +56,13 @@ def test_doctor_lists_a_library_without_a_wheel_and_is_ready(tmp_path):
 def test_advice_names_only_the_libraries_that_can_be_installed():
     assert installing.how_to_install("tenseal", "numpy").endswith("pip install numpy")
     assert installing.how_to_install("tenseal").endswith("use Python 3.10 or earlier")
+
+
+@pytest.mark.usefixtures("without_tenseal")
+def test_encryption_says_which_python_it_needs(monkeypatch):
+    monkeypatch.setitem(sys.modules, "tenseal.sealapi", None)
+    with pytest.raises(HomomorphicError, match=r"use Python 3\.10 or earlier"):
+        seal.sealapi.__wrapped__()
 
 
 @needs_program("make")

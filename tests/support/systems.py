@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from tclearn.installing import explain_missing_wheel
+from tclearn.wheels import explain_missing_wheel
 
 WINDOWS = sys.platform == "win32"
 

@@ -57,7 +57,7 @@ def minimum_blocking_set(
     def by_solver(until: Deadline) -> Minimum:
         return minimum_blocking_by_sat(core_fbas, search.any_mask(), until)
 
-    if not solver_wanted(engine, sat.MODULE, sat.GAIN):
+    if not solver_wanted(engine, sat.MODULE):
         return by_python(deadline)
     return by_engine(engine, by_python, by_solver, deadline)
 

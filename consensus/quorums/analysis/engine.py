@@ -8,8 +8,6 @@ from collections.abc import Callable
 from enum import StrEnum
 from importlib.util import find_spec
 
-from tclearn.installing import explain_missing_wheel, how_to_install
-
 from . import cp, sat
 from .deadline import Deadline
 from .errors import SolverMissingError
@@ -29,12 +27,11 @@ class Engine(StrEnum):
     """Use a solver from the start; it must be installed."""
 
 
-def solver_wanted(engine: Engine, module: str, gain: str) -> bool:
+def solver_wanted(engine: Engine, module: str) -> bool:
     """Whether a solver may be used.
 
     Args:
         module: The solver's import name.
-        gain: The benefit of installing it, as the end of a sentence.
 
     Raises:
         SolverMissingError: The solver was requested and is not installed.
@@ -44,8 +41,7 @@ def solver_wanted(engine: Engine, module: str, gain: str) -> bool:
     if is_installed(module):
         return True
     if engine is Engine.SOLVER:
-        advice = explain_missing_wheel(module) or installation_hint(gain)
-        raise SolverMissingError(f"{module} is not installed; {advice}")
+        raise SolverMissingError(f"{module} is not installed; the extra `solvers` has it")
     return False
 
 
@@ -54,19 +50,10 @@ def is_installed(module: str) -> bool:
     return find_spec(module) is not None
 
 
-def installation_hint(gain: str) -> str:
-    """The command that installs a solver, and its benefit."""
-    return f"{how_to_install('ortools', 'python-sat')} {gain}"
-
-
-def missing_solvers() -> tuple[str, ...]:
-    """The installation advice for each missing solver."""
-    solvers = ((sat.MODULE, sat.GAIN), (cp.MODULE, cp.GAIN))
-    return tuple(
-        f"{module}: {installation_hint(gain)}"
-        for module, gain in solvers
-        if not is_installed(module)
-    )
+def missing_solvers() -> dict[str, str]:
+    """Return what each missing solver would do, by its import name."""
+    gains = {sat.MODULE: sat.GAIN, cp.MODULE: cp.GAIN}
+    return {module: gain for module, gain in gains.items() if not is_installed(module)}
 
 
 def by_engine[T](

@@ -41,7 +41,7 @@ def disjoint_quorums(
     def by_solver(until: Deadline) -> Pair | None:
         return disjoint_by_sat(core(fbas).trust, until)
 
-    if solver_wanted(engine, sat.MODULE, sat.GAIN):
+    if solver_wanted(engine, sat.MODULE):
         pair = by_engine(engine, by_python, by_solver, deadline)
     else:
         pair = by_python(deadline)

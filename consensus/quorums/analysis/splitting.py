@@ -61,7 +61,7 @@ def minimal_splitting_sets(
     def by_solver(until: Deadline) -> SetFamily:
         return collect_family(fbas, classes.parts, splitting_by_sat(trust, until))
 
-    if not solver_wanted(engine, sat.MODULE, sat.GAIN):
+    if not solver_wanted(engine, sat.MODULE):
         return by_python(deadline)
     return by_engine(engine, by_python, by_solver, deadline, _STEPS_BEFORE_SOLVER)
 
@@ -84,7 +84,7 @@ def minimum_splitting_set(
     # Either solver can answer this question. CP-SAT does so only if the SAT solver is missing.
     if engine is not Engine.PYTHON and not is_installed(sat.MODULE) and is_installed(cp.MODULE):
         by_solver = partial(minimum_splitting_by_cp, fbas)
-    elif solver_wanted(engine, sat.MODULE, sat.GAIN):
+    elif solver_wanted(engine, sat.MODULE):
         by_solver = partial(minimum_splitting_by_sat, fbas)
     else:
         return by_python(deadline)

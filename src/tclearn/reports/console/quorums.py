@@ -25,6 +25,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.exit_status import ExitStatus, choose_status
 from tclearn.formatting.humanize import abbreviate_names, plural, printable
 from tclearn.formatting.parts import Output
+from tclearn.installing import how_to_install
 
 YAML_WIDTH: Final = 79
 """The most characters in a line of quorum sets that are printed as YAML."""
@@ -56,7 +57,9 @@ def analysis_output(
         *map(probability_sentence, probabilities),
     ]
     if not report.complete:
-        lines += [f"A solver would help: {advice}." for advice in missing_solvers()]
+        command = how_to_install("ortools", "python-sat")
+        gains = missing_solvers().items()
+        lines += [f"A solver would help: {module}: {command} {gain}." for module, gain in gains]
     more = {"chances": list(map(asdict, probabilities))} if probabilities else {}
     return Output([*lines, *written], {**report_json(report), **more}, _status(report))
 
