@@ -48,7 +48,6 @@ MODULES: Final[Mapping[str, str]] = MappingProxyType(
         "typer": "typer",
         "vl-convert-python": "vl_convert",
         "xlrd": "xlrd",
-        "zstandard": "zstandard",
     }
 )
 """The module to import to test each dependency, chosen so that its compiled code loads too.
