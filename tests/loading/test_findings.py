@@ -2,6 +2,7 @@
 
 import json
 import shlex
+from ast import literal_eval
 
 import numpy as np
 import pandas as pd
@@ -11,6 +12,7 @@ import tclearn
 from tclearn.datasets.tables import columns as column_reader
 from tclearn.fl.data.findings import STOP
 from tclearn.loading.data import read_data
+from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
 from tests.support.program import called
 from tests.support.roles import ROLES, check_with_roles, list_remarks
@@ -360,8 +362,32 @@ def test_a_stop_prints_the_dictionary_and_the_setting_that_confirms_it():
 
     check = tclearn.check("t.csv", **KEYWORDS)
     assert (check.scenario, list(check.stops)) == ("", result["stops"])
-    setting = shlex.split(check.check.obstacle.partition("--set")[2])
+    setting = shlex.split(inspect_data_file("t.csv", OPTIONS[1::2]).obstacle.partition("--set")[2])
     assert called("data", "check", "t.csv", *OPTIONS, "--set", *setting)[0] == 0
+
+
+@pytest.mark.parametrize("is_frame", [False, True])
+def test_a_stop_in_python_advises_an_argument_that_settles_it(is_frame):
+    save(crea=BMI * np.where(WEST, 88.4, 1))
+    data = pd.read_csv("t.csv") if is_frame else "t.csv"
+    stopped = tclearn.check(data, **KEYWORDS)
+    assert "--set" not in repr(stopped)
+    settings = literal_eval(stopped.check.obstacle.partition("settings=")[2])
+    assert tclearn.check(data, settings=settings, **KEYWORDS).scenario
+
+    asked = tclearn.check(data)
+    assert "--set" not in repr(asked)
+    assert asked.check.command.startswith(f"tclearn.check({'frame' if is_frame else repr(data)}, ")
+
+
+def test_a_run_that_a_frame_stops_advises_the_same_argument():
+    save(crea=BMI * np.where(WEST, 88.4, 1))
+    frame = pd.read_csv("t.csv")
+    advice = tclearn.check(frame, **KEYWORDS).check.obstacle.partition("settings=")[2]
+    with pytest.raises(tclearn.ScenarioError) as stop:
+        tclearn.run("fedavg", "run", data=frame, **KEYWORDS)
+    assert f"settings={advice}" in str(stop.value)
+    assert "--set" not in str(stop.value)
 
 
 def test_the_call_for_a_frame_has_the_declarations_and_the_settings():

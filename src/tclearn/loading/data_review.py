@@ -25,7 +25,7 @@ from tclearn.errors import Error
 from tclearn.fl.data import Dataset
 from tclearn.fl.data.findings import REMARK, Finding, Question
 from tclearn.fl.tasks import CLASSIFICATION, TASKS
-from tclearn.formatting.shell import command_line
+from tclearn.formatting.settings import format_settings
 
 from .data import (
     account_for_rows,
@@ -154,7 +154,7 @@ def list_answers(findings: Iterable[Finding]) -> Iterator[str]:
 
 
 def format_confirmation(data: DataSection, findings: Iterable[Finding]) -> str:
-    """Return the option that confirms some findings too; empty if all are questions."""
+    """Return the setting that confirms some findings too; empty if all are questions."""
     names = [
         SITE_DIFFERENCES if finding.compares_sites else finding.name
         for finding in findings
@@ -162,8 +162,3 @@ def format_confirmation(data: DataSection, findings: Iterable[Finding]) -> str:
     ]
     entries = json.dumps([*dict.fromkeys((*data.confirmed, *names))], ensure_ascii=False)
     return format_settings([f"data.confirmed={entries}"]) if names else ""
-
-
-def format_settings(settings: Iterable[str]) -> str:
-    """Return the options that make some settings, as a shell takes them."""
-    return command_line(word for setting in settings for word in ("--set", setting))

@@ -33,7 +33,7 @@ def ask_for_outcome(task: str) -> Finding:
     return ask(
         "data.label=COLUMN",
         "name the outcome. If it has two classes other than 0 and 1, or no and yes, add "
-        "--set data.label.positive=CLASS. For a number, give data.targets=COLUMN instead; for "
+        "data.label.positive=CLASS. For a number, give data.targets=COLUMN instead; for "
         "survival, 'data.targets=[TIME, EVENT]' and task=survival; for masks, data.mask=COLUMN",
     )
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import format_duration
-from tclearn.formatting.shell import command_line
+from tclearn.formatting.settings import format_options
 
 from ...coalition.bootstrap import Coalition
 from ...coalition.outcome import Outcome, RoundRow
@@ -20,7 +20,7 @@ def warn_of_short_timeouts(
         return
     needs_us = find_short_timeouts(scenario, coalition)
     settings = (f"{key}={format_duration(needed_us)}" for key, needed_us in needs_us.items())
-    if options := command_line(word for setting in settings for word in ("--set", setting)):
+    if options := format_options(settings):
         yield f"the timeouts may be too short for the slowest hospital and route; try {options}"
 
 

@@ -1,0 +1,35 @@
+"""Writes the settings that a message advises, as its reader would type them: in a shell or Python.
+
+Text that a result stores must not depend on who asked for it, and always uses `format_options`.
+"""
+
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Final
+
+from .shell import command_line
+
+_IS_PYTHON: Final = ContextVar("is_python", default=False)
+
+
+@contextmanager
+def advising_python() -> Iterator[None]:
+    """Word the advice within the block for a caller of the Python API."""
+    with _IS_PYTHON.set(True):
+        yield
+
+
+def is_advising_python() -> bool:
+    """Whether the work in hand was started from Python."""
+    return _IS_PYTHON.get()
+
+
+def format_settings(settings: Iterable[str]) -> str:
+    """Return the options of a command, or the argument of a function, that make some settings."""
+    return f"settings={[*settings]}" if is_advising_python() else format_options(settings)
+
+
+def format_options(settings: Iterable[str]) -> str:
+    """Return the options that make some settings, as a shell takes them."""
+    return command_line(word for setting in settings for word in ("--set", setting))
