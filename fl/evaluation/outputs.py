@@ -6,7 +6,8 @@ and the set alone, so the outputs do not depend on the number of workers.
 
 import math
 import weakref
-from collections.abc import Callable, Hashable, Iterator
+from collections import deque
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -27,6 +28,7 @@ from ..models.model import (
     parameter_count,
     rows_per_batch,
     scores,
+    unflatten,
 )
 from ..models.model_cache import OUTPUT_BYTES_MAX
 from ..models.weight_names import name_weights
@@ -85,7 +87,7 @@ def predict(
     size = rows_per_batch(spec)
     shares = _compute_shares(spec, weights, samples)
     if len(samples) * _count_output_bytes(spec) <= OUTPUT_BYTES_MAX:
-        key = name_weights(weights), name_set(spec, samples)
+        key = _name_outputs(spec, weights, samples)
         shares = iter([spec.cache.outputs.get_or_compute(key, lambda: torch.cat([*shares]))])
         if spec.evaluation_batch is None and len(spec.output_shape) == 1:
             size = len(samples)
@@ -93,6 +95,45 @@ def predict(
     for start, outputs in zip(range(0, len(samples), size), parts, strict=True):
         # A copy, because a custom task may work in place.
         yield outputs.clone(), torch.tensor(samples.truth[start : start + size])
+
+
+def predict_ahead(
+    spec: ModelSpec, models: Iterable[torch.Tensor], count: int, samples: Samples
+) -> Iterator[torch.Tensor]:
+    """Yield `count` flattened models unchanged, while helpers compute the outputs of the next ones.
+
+    `predict` then finds the outputs in the cache. A helper that takes a whole model is sent fewer
+    weights than one that takes a share of each, and waits for no other helper.
+    """
+    helpers = _find_helpers(spec, samples, share_count=1)
+    if helpers is None or count < helpers.count or len(samples) > _count_share_rows(spec, samples):
+        yield from models
+        return
+
+    def begin(model: torch.Tensor) -> Callable[[], torch.Tensor]:
+        weights = unflatten(spec, model)
+        key = _name_outputs(spec, weights, samples)
+        if key in spec.cache.outputs or not np.isfinite(model.numpy()).all():
+            return lambda: model
+        outputs = helpers.begin(_compute, spec, weights, samples, 0, len(samples))
+
+        def finish() -> torch.Tensor:
+            spec.cache.outputs.get_or_compute(key, outputs.result)
+            return model
+
+        return finish
+
+    begun: deque[Callable[[], torch.Tensor]] = deque()
+    for model in models:
+        begun.append(begin(model))
+        if len(begun) > helpers.count + 1:  # the next model is on its way when a helper is free
+            yield begun.popleft()()
+    while begun:
+        yield begun.popleft()()
+
+
+def _name_outputs(spec: ModelSpec, weights: Weights, samples: Samples) -> Hashable:
+    return name_weights(weights), name_set(spec, samples)
 
 
 def name_set(spec: ModelSpec, samples: Samples) -> Hashable:
@@ -111,15 +152,28 @@ def _count_output_bytes(spec: ModelSpec) -> int:
     return math.prod(spec.output_shape) * spec.dtype.itemsize
 
 
+def _count_share_rows(spec: ModelSpec, samples: Samples) -> int:
+    """The most rows that are handled together, in whole batches."""
+    batch_size = rows_per_batch(spec)
+    row_bytes = count_row_bytes(samples) + _count_output_bytes(spec)
+    return batch_size * max(1, _SHARE_BYTES_MAX // (batch_size * row_bytes))
+
+
+def _find_helpers(spec: ModelSpec, samples: Samples, share_count: int) -> Helpers | None:
+    """The helpers, if a set is worth sending to them in so many shares."""
+    helpers = _HELPERS.get()
+    if helpers is None or len(samples) < share_count * helpers.rows_min or is_cheap(spec, samples):
+        return None
+    # Each process would have to compute the outputs of a frozen part that this one has cached.
+    return None if spec.net is not None and spec.net.cached_in_scoring else helpers
+
+
 def _compute_shares(spec: ModelSpec, weights: Weights, samples: Samples) -> Iterator[torch.Tensor]:
     """Yield the outputs of consecutive shares of a set, each of whole batches."""
     batch_size = rows_per_batch(spec)
-    row_bytes = count_row_bytes(samples) + _count_output_bytes(spec)
-    rows_max = batch_size * max(1, _SHARE_BYTES_MAX // (batch_size * row_bytes))
-    helpers = _HELPERS.get()
-    # Each process would have to compute the outputs of a frozen part that this one has cached.
-    has_cached_parts = spec.net is not None and bool(spec.net.cached_in_scoring)
-    if helpers is None or has_cached_parts or len(samples) < 2 * helpers.rows_min:
+    rows_max = _count_share_rows(spec, samples)
+    helpers = _find_helpers(spec, samples, share_count=2)
+    if helpers is None:
         for start in range(0, len(samples), rows_max):
             yield _compute(spec, weights, samples, start, start + rows_max)
         return

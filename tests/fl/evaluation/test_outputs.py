@@ -10,10 +10,11 @@ import torch
 from torch import nn
 
 from tclearn.fl.data import Samples
+from tclearn.fl.defences.selection import compute_costs
 from tclearn.fl.evaluation import outputs as outputs_module
 from tclearn.fl.evaluation.outputs import Helpers, helped_by, predict
 from tclearn.fl.evaluation.scoring import evaluate, loss
-from tclearn.fl.models.model import ModelSpec, as_module, describe_net, initial_weights
+from tclearn.fl.models.model import ModelSpec, as_module, describe_net, flatten, initial_weights
 from tclearn.fl.models.net import build_net
 from tclearn.fl.models.weight_names import name_weights
 from tclearn.fl.tasks import TASKS
@@ -115,6 +116,25 @@ def test_helpers_compute_every_batch_once_and_change_no_bit(spec, count, row_cou
         assert whole(spec, weights, samples).equal(expected)
     assert alone == BATCHES
     assert len(shares) >= min(count, len(alone))
+
+
+@pytest.mark.parametrize(("count", "sent_rows"), [(2, [300] * 5), (7, [65, 65, 65, 65, 40] * 5)])
+def test_helpers_take_whole_models_if_there_are_enough_for_all(spec, count, sent_rows):
+    base, samples = flatten(initial_weights(spec, 1)), draw(300)
+    updates = torch.randn((4, len(base)), generator=torch.Generator().manual_seed(0)) / 100
+    expected = compute_costs(replace(spec), base, updates, samples, 0.1)
+    alone, sent = BATCHES.copy(), []
+    BATCHES.clear()
+
+    def begin(function, *arguments):
+        sent.append(arguments[-1])
+        outputs = function(*pickle.loads(pickle.dumps(arguments)))  # noqa: S301
+        return SimpleNamespace(result=lambda: outputs)
+
+    with helped_by(Helpers(count=count, begin=begin, rows_min=1)):
+        assert compute_costs(spec, base, updates, samples, 0.1) == expected
+    assert sent == sent_rows
+    assert alone == BATCHES
 
 
 def test_the_loss_of_cox_compares_all_rows_although_they_are_scored_in_batches():
