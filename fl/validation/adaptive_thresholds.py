@@ -5,6 +5,9 @@ Rejecting a loss above all of the last m gives one false positive in m + 1, for 
 exchangeable losses (conformal prediction: Vovk, Gammerman and Shafer, "Algorithmic learning in a
 random world", 2005).
 
+The history includes rejected candidates. Otherwise the tolerance could only shrink, and an honest
+hospital with unusual data would be rejected at every turn.
+
 L is a hospital's local validation set.
 """
 

@@ -9,6 +9,9 @@ Cards are signed. Their decryption keys derive from a secret that each epoch rep
 disk reveals no earlier epoch. A leader proposes the members whose commitments all match
 (`ledger.format.epoch`). With masks, it attaches the signed summaries of their cards.
 
+A card never replaces one that has more commitments, so replaying an early card has no effect. One
+with repeated, foreign or oversized entries is discarded, so that nobody forwards a large card.
+
 Source: RFC 9180 with X-Wing for the encryption; docs/spec/secure-aggregation.md, key periods.
 """
 

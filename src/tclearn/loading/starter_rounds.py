@@ -3,6 +3,10 @@
 Two kinds of table need them. With many columns for its rows, a hospital overfits in a long round.
 If the sites differ in a numeric outcome, a long round leads each hospital to the best weights for
 its own patients, and their mean misses what distinguishes the sites. This is client drift.
+
+Short rounds for all tables would triple the time, and disclose more updates. Neither different
+features nor different outcomes alone predict a gain. A trial of both schedules would take seconds
+for every table, and its answer would depend on the seed.
 """
 
 from collections.abc import Mapping

@@ -18,6 +18,10 @@ q the quorum size.
 Hospitals that the scenario keeps down throughout belong to no quorum. Theory makes no statement
 about its other faults, other attacks, lossy networks or random verdicts.
 The numbers come from `bounds`, which shares no code with the protocols or the attacks.
+
+A hospital is assumed to decide whenever one of its quorums runs. SCP does not promise that if
+quorums are disjoint, because the rest of a quorum can decide without it. A measured halt may then
+need fewer faults than predicted.
 """
 
 from collections.abc import Callable, Mapping

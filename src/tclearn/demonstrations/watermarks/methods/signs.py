@@ -9,7 +9,7 @@ position: with unbiased signs three of them leave no trace. So each position has
 all names share, and rare signs count more (Tardos, "Optimal probabilistic fingerprint codes", STOC
 2003). The biases are those of Nuida and others, "An improvement of discrete Tardos fingerprinting
 codes" (Designs, Codes and Cryptography 52, 2009), the scores those of Skoric and others (same
-journal 46, 2008).
+journal 46, 2008). The biases weaken the signal by a quarter.
 """
 
 from dataclasses import dataclass

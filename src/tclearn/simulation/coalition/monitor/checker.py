@@ -20,6 +20,9 @@ quarantine it where enough other blameless ones refused each candidate that coun
 each forward itself: its data differ from theirs. There is cause to suspend it where an honest
 reviewer fails its data, and no missing score could change the result. The checker keeps its own
 copy of everything it judges by.
+
+A quarantine for updates that the anomaly filter rejected has cause only if most updates of those
+rounds were honest.
 """
 
 from collections.abc import Mapping, Set
