@@ -5,7 +5,7 @@ G is the shared validation set.
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
@@ -32,14 +32,8 @@ Output: TypeAlias = NDArray[np.float64]
 Counts: TypeAlias = NDArray[np.intp]
 """[resamples, n]: how often each row occurs in each resample."""
 
-Forward: TypeAlias = Callable[["Tensor"], "Tensor"]
-"""A model with its weights: from features [n, d] to outputs [n, ...]."""
-
 Restore: TypeAlias = Callable[[NDArray[Any]], NDArray[Any]]
 """Brings the last axes of an array from the size of a model's images to that of a file."""
-
-Batch: TypeAlias = tuple["Tensor", "Tensor"]
-"""The features and the targets of some rows."""
 
 
 def clip_for_vote(score_ppm: int) -> int:
@@ -108,12 +102,6 @@ class Task(ABC):
     def constant_output(self, targets: Targets, output_shape: tuple[int, ...]) -> Output:
         """Return the best output for these targets without any feature; by default zeros."""
         return np.zeros(output_shape)
-
-    def tally_model(self, name: str, model: Forward, batches: Iterable[Batch]) -> Tallies:
-        """Run a model on some rows, and return the `tally` of its outputs."""
-        return np.concatenate(
-            [self.tally(name, model(features).detach(), targets) for features, targets in batches]
-        )
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         """Return the per-row values that the score `name` needs; by default the loss."""

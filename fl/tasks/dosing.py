@@ -1,12 +1,12 @@
 """A policy that chooses each week's dose of a radiotherapy, and is scored by the outcome."""
 
-from collections.abc import Iterable
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ..planning.dosing import WEEKS, DosePlanning
-from .base import MILLION, Batch, Forward, Tallies
+from .base import MILLION, Tallies
 from .classification import Classification
 
 if TYPE_CHECKING:
@@ -31,21 +31,13 @@ class Dosing(Classification):
     def __reduce__(self) -> str:
         return "DOSING"  # a copy is the same object
 
-    def tally_model(self, name: str, model: Forward, batches: Iterable[Batch]) -> Tallies:
-        import torch
-
-        if name != RETURN:
-            return super().tally_model(name, model, batches)
-        # All are treated at once, because the size of a batch changes the last bits of the outputs.
-        return _treat(model, torch.cat([features for features, _ in batches]))
-
     def score(self, name: str, tallies: Tallies) -> int | None:
         if name != RETURN:
             return super().score(name, tallies)
         return int(float(tallies[:, 0].mean()) * MILLION)
 
 
-def _treat(policy: Forward, patients: "Tensor") -> Tallies:
+def treat(policy: Callable[["Tensor"], "Tensor"], patients: "Tensor") -> Tallies:
     """The return of each patient under the policy's preferred doses, from 0 to 1, [n, 1]."""
     import torch
 
