@@ -14,6 +14,7 @@ Read first, to follow a CSV file:
 The package is layered. Each part imports only the parts in the rows below it:
 
     checks, prediction             likely mistakes in data; a trained model on new patients' files
+    seals                          signatures that show whether a data file was changed
     sources                        the entry point, which reads a data set of any kind
     images                         pictures, volumes and masks, in folders or listed in a table
     arrays, tables                 `.npz` files; the columns of tables, by their roles

@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 from tclearn.crypto.keys.signature import private_key
 from tclearn.crypto.merkle import leaf_hash
 from tclearn.datasets.arrays import read_arrays
+from tclearn.datasets.seals import ALGORITHM, changed_rows, sign_rows
 from tclearn.demonstrations.watermarks.methods.embedded_seals import (
     embed_signature,
     verify_and_restore,
@@ -22,7 +23,6 @@ from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.loading.data_seals import ALGORITHM, changed_rows, sign_rows
 from tests.support.learning import smooth
 from tests.support.places import SHARED, needs
 

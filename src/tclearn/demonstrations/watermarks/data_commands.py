@@ -112,7 +112,7 @@ def seal(
     """Sign a data file, so that its users can detect changes."""
     from tclearn.crypto.keys.signature import private_key
     from tclearn.datasets.arrays import read_arrays
-    from tclearn.loading.data_seals import ALGORITHM, sign_data_file, signature_path
+    from tclearn.datasets.seals import ALGORITHM, sign_data_file, signature_path
     from tclearn.osutil.files import write_new, write_patient_file
 
     from .data_files import encode_arrays, find_images
@@ -145,7 +145,7 @@ def check_seal(
 
     Exit status: 0 unchanged, 1 changed, 2 usage or I/O.
     """
-    from tclearn.loading.data_seals import (
+    from tclearn.datasets.seals import (
         find_changed_rows,
         format_rows,
         public_key,
@@ -174,7 +174,7 @@ def unseal(
     Exit status: 0 written, 2 they were changed or carry no seal.
     """
     from tclearn.datasets.arrays import read_arrays
-    from tclearn.loading.data_seals import public_key
+    from tclearn.datasets.seals import public_key
     from tclearn.osutil.files import write_patient_file
 
     from .data_files import encode_arrays, find_images

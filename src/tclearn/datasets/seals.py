@@ -18,10 +18,11 @@ from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.envelope import sign_value, verify_value
 from tclearn.crypto.keys.signature import Algorithm, PrivateKey, PublicKey
 from tclearn.crypto.merkle import leaf_hash, merkle_root
-from tclearn.datasets.arrays import read_arrays
-from tclearn.datasets.files.contents import read_bytes
-from tclearn.datasets.files.suffixes import ARRAYS_SUFFIX, suffix_of
 from tclearn.fl.errors import DataSignatureError
+
+from .arrays import read_arrays
+from .files.contents import read_bytes
+from .files.suffixes import ARRAYS_SUFFIX, suffix_of
 
 SIGNATURE_SUFFIX: Final = ".seal.json"
 """The suffix of the signature, which is stored next to its file."""
