@@ -21,7 +21,8 @@ from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.crypto.encoding import Value
 
 from .data import Samples, samples_digest
-from .models.model import Weights, to_bytes
+from .models.model import Weights
+from .models.model_files import to_bytes
 
 Inputs: TypeAlias = Callable[[], Value]
 """Describes a computation by its kind and its inputs; it is called only if results are kept."""

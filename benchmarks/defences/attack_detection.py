@@ -21,7 +21,8 @@ import torch
 from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.data import Cohort, Dataset, Iid, breast_cancer
 from tclearn.fl.evaluation.wilson import wilson_limits
-from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, Weights, initial_weights
+from tclearn.fl.models.model_files import to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec

@@ -39,8 +39,9 @@ from tclearn.crypto.norm_proof import Context, commit, parameters, prove
 from tclearn.crypto.norm_proof import verify as check
 from tclearn.fl.data import Iid, breast_cancer
 from tclearn.fl.models.cnn import convolutions
-from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.model import ModelSpec, initial_weights
+from tclearn.fl.models.model_files import to_bytes
+from tclearn.fl.models.net_building import build_net
 from tclearn.fl.models.operations import count_any
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin

@@ -19,7 +19,7 @@ from typing import Final
 
 import torch
 
-from tclearn.fl.models.model import from_bytes, to_bytes
+from tclearn.fl.models.model_files import from_bytes, to_bytes
 from tclearn.fl.update import apply
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap

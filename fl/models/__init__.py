@@ -1,6 +1,7 @@
 """Models as functions over named tensors: built-in models, custom modules, and exports.
 
-Start with `model`, which describes an architecture. `net` wraps a PyTorch module.
+Start with `model`, which describes an architecture; `model_files` stores its weights. `net` wraps a
+PyTorch module, which `net_building` constructs and checks.
 `tclearn.datasets.prediction` joins a trained model to its preprocessing.
 
 Custom modules are made faster by copying them instead of constructing them, by swapping weights

@@ -7,7 +7,8 @@ from itertools import combinations_with_replacement
 import pytest
 import torch
 
-from tclearn.fl.models.model import as_tensors, from_bytes
+from tclearn.fl.models.model import as_tensors
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn

@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from tclearn.errors import OUT_OF_MEMORY
-from tclearn.fl.models import model
+from tclearn.fl.models.model_files import to_bytes
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.writing import estimate
@@ -68,7 +68,7 @@ def test_a_failed_allocation_in_torch_is_a_sentence(place, monkeypatch, failing,
 
 def test_safetensors_gets_no_model_that_does_not_fit_the_memory():
     with pytest.raises(MemoryError):
-        model.to_bytes({"weight": torch.zeros(1).expand(2**58)})
+        to_bytes({"weight": torch.zeros(1).expand(2**58)})
 
 
 def test_a_run_that_cannot_fit_the_disk_is_refused_before_it_writes(place, monkeypatch):

@@ -19,14 +19,8 @@ from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.demonstrations.watermarks.weight_import import import_weights
 from tclearn.fl.data.preprocessing import DEFAULT_PREPARATION, fit_preprocessing
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.models.model import (
-    ModelSpec,
-    flatten,
-    from_bytes,
-    initial_weights,
-    read_model_spec,
-    scores,
-)
+from tclearn.fl.models.model import ModelSpec, flatten, initial_weights, scores
+from tclearn.fl.models.model_files import from_bytes, read_model_spec
 from tclearn.loading.data import fit_scenario_preprocessing
 from tclearn.loading.scenario import load
 from tests.support.program import called, one_object

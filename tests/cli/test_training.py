@@ -11,7 +11,8 @@ import yaml
 from safetensors.torch import load, load_file
 
 import tclearn
-from tclearn.fl.models.model import MOMENTS, flatten
+from tclearn.fl.models.model import flatten
+from tclearn.fl.models.model_files import MOMENTS
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.format.candidate import ModelCandidate

@@ -13,7 +13,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.evaluation.scoring import tally
 from tclearn.fl.models.cnn import convolutions
 from tclearn.fl.models.model import ModelSpec, describe_net, flatten, initial_weights, scores
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.net_building import build_net
 from tclearn.fl.models.unet import UNet
 from tclearn.fl.precision import GRID_STEP, draw_normal, round_to_grid
 from tclearn.fl.tasks import TASKS

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 import tclearn
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.data import split_cohort
 from tclearn.loading.data_check import inspect_scenario_data
 from tclearn.loading.scenario import load

@@ -5,7 +5,7 @@ import pytest
 from PIL import Image
 
 from tclearn.config.errors import ScenarioError
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tests.support.rare_outcomes import draw_patients, write_starter

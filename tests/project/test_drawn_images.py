@@ -5,7 +5,7 @@ import pytest
 import yaml
 
 from tclearn.config.errors import DroppedSettingWarning
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn

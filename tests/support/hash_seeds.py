@@ -21,7 +21,8 @@ from tclearn.config.networks.network import NetworkSection
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import sha256
 from tclearn.fl.data import Dirichlet, Samples, breast_cancer, samples_digest
-from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, initial_weights
+from tclearn.fl.models.model_files import to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec

@@ -9,7 +9,8 @@ from typing import Final
 import torch
 
 from benchmarks.checkout import write_scenario
-from tclearn.fl.models.model import as_module, as_tensors, from_bytes
+from tclearn.fl.models.model import as_module, as_tensors
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import models_by_round

@@ -13,7 +13,7 @@ import pytest
 import tclearn
 from tclearn import system
 from tclearn.config.provenance import provenance
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.update import Delta
 from tclearn.simulation.coalition import baselines
 from tclearn.simulation.coalition.learning.training.batch_training import BatchTraining

@@ -16,7 +16,8 @@ import torch
 from tclearn import system
 from tclearn.analysis.replay.distance import measure_distance
 from tclearn.config.provenance import provenance
-from tclearn.fl.models.model import MOMENTS, ModelSpec, initial_weights, to_bytes, zero_moments
+from tclearn.fl.models.model import ModelSpec, initial_weights
+from tclearn.fl.models.model_files import MOMENTS, to_bytes, zero_moments
 from tclearn.fl.training import numerics
 from tclearn.fl.update import Delta
 from tclearn.simulation.coalition import bootstrap

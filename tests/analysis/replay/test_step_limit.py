@@ -8,7 +8,8 @@ import torch
 import tclearn
 from tclearn.analysis.replay.audit import audit_by_replay
 from tclearn.config.user_code.permission import code_allowed
-from tclearn.fl.models.model import flatten, from_bytes, to_bytes, unflatten
+from tclearn.fl.models.model import flatten, unflatten
+from tclearn.fl.models.model_files import from_bytes, to_bytes
 from tclearn.fl.update import subtract_base
 from tclearn.fl.validation.step_length import measure_step
 from tclearn.ledger.audit.causes import list_causes

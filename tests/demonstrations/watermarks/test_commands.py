@@ -10,7 +10,8 @@ import pytest
 from tclearn.demonstrations.watermarks.keys import read_bit_counts, read_key
 from tclearn.demonstrations.watermarks.methods import ownership
 from tclearn.demonstrations.watermarks.methods.signs import ALPHA
-from tclearn.fl.models.model import from_bytes, initial_weights, read_model_spec, to_bytes
+from tclearn.fl.models.model import initial_weights
+from tclearn.fl.models.model_files import from_bytes, read_model_spec, to_bytes
 from tests.support.program import called, one_object
 from tests.support.recorded import recorded
 

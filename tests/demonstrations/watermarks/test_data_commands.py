@@ -8,7 +8,8 @@ import numpy as np
 import pytest
 
 from tclearn.fl.data.builtin_datasets import _WDBC
-from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, initial_weights
+from tclearn.fl.models.model_files import to_bytes
 from tests.support.learning import smooth
 from tests.support.program import called
 

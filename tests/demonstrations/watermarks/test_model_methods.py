@@ -15,14 +15,8 @@ from tclearn.demonstrations.watermarks.methods.ownership import BIT_COUNT, embed
 from tclearn.demonstrations.watermarks.methods.signs import ALPHA, match, significant_matches
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError, WeightsError
-from tclearn.fl.models.model import (
-    ModelSpec,
-    Weights,
-    initial_weights,
-    logits,
-    read_model_spec,
-    to_bytes,
-)
+from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, logits
+from tclearn.fl.models.model_files import read_model_spec, to_bytes
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 

@@ -9,18 +9,20 @@ from torch import nn
 from tclearn.fl.aggregation.fedadam import FedAdam
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.models.model import (
-    MOMENTS,
     ModelSpec,
     describe_net,
     flatten,
-    from_bytes,
     initial_weights,
     parameter_count,
+)
+from tclearn.fl.models.model_files import (
+    MOMENTS,
+    from_bytes,
     to_bytes,
     without_extras,
     zero_moments,
 )
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.net_building import build_net
 from tclearn.fl.update import apply
 
 SERVER = FedAdam(0.1, 0.9, 0.99, 1e-3)

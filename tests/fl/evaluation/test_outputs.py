@@ -15,7 +15,7 @@ from tclearn.fl.evaluation import outputs as outputs_module
 from tclearn.fl.evaluation.outputs import Helpers, helped_by, predict
 from tclearn.fl.evaluation.scoring import evaluate, loss
 from tclearn.fl.models.model import ModelSpec, as_module, describe_net, flatten, initial_weights
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.net_building import build_net
 from tclearn.fl.models.weight_names import name_weights
 from tclearn.fl.tasks import TASKS
 

@@ -21,14 +21,13 @@ from tclearn.fl.models.model import (
     ModelSpec,
     as_tensors,
     flatten,
-    from_bytes,
     initial_weights,
     logits,
     parameter_count,
     shapes,
-    to_bytes,
     unflatten,
 )
+from tclearn.fl.models.model_files import from_bytes, to_bytes
 from tclearn.fl.training.numerics import pin
 
 pin()

@@ -14,14 +14,13 @@ from tclearn.fl.models.model import (
     as_module,
     describe_net,
     flatten,
-    from_bytes,
     initial_weights,
     parameter_count,
     scores,
-    to_bytes,
     unflatten,
 )
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.model_files import from_bytes, to_bytes
+from tclearn.fl.models.net_building import build_net
 from tclearn.fl.models.onnx import to_onnx
 from tclearn.fl.training.learning import learn
 from tclearn.fl.training.numerics import pin

@@ -6,7 +6,7 @@ from torch import nn
 
 from tclearn.fl.models.cnn import convolutions
 from tclearn.fl.models.model import ModelSpec, describe_net
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.net_building import build_net
 from tclearn.fl.models.operations import Operations, count_any, count_built_in
 from tclearn.fl.models.unet import UNet
 

@@ -24,7 +24,7 @@ from tclearn.fl.models.model import (
     logits,
     unflatten,
 )
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.net_building import build_net
 from tclearn.fl.privacy.accountant import calibrate_noise, compute_epsilon, group_epsilon
 from tclearn.fl.privacy.dp import Privacy, clip_and_noise, clipped_sum, train_privately
 from tclearn.fl.tasks import TASKS

@@ -21,7 +21,7 @@ from tclearn.fl.models.model import (
     scores,
     unflatten,
 )
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.net_building import build_net
 from tclearn.fl.training.kernel import row_orders
 from tclearn.fl.training.learning import learn
 from tclearn.fl.training.numerics import pin

@@ -8,7 +8,8 @@ import pytest
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.errors import TensorFileError
 from tclearn.crypto.tensors import tensor_digest
-from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, initial_weights
+from tclearn.fl.models.model_files import to_bytes
 from tclearn.fl.validation.candidate import Candidate, ModelClaim, make_claim
 
 FILE = to_bytes(initial_weights(ModelSpec("logistic", 3, 2), 1))

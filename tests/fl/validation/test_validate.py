@@ -15,7 +15,8 @@ from tclearn.crypto.errors import TensorFileError
 from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.data import Dirichlet, Iid, Partition, Samples, breast_cancer
 from tclearn.fl.errors import DataError, SpecError
-from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, to_bytes, unflatten
+from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, unflatten
+from tclearn.fl.models.model_files import to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec

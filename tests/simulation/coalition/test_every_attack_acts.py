@@ -16,7 +16,8 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.faults.poisoning import Attack, PluginAttack, Poison
 from tclearn.config.schema.learning_sections import TASK_SCORES
 from tclearn.config.schema.models import Model
-from tclearn.fl.models.model import from_bytes, scores
+from tclearn.fl.models.model import scores
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from tclearn.fl.errors import DataError
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.validation.validate import evaluate
 from tclearn.loading.answers import read_answers
 from tclearn.simulation.coalition.wire.messages import ReviewSums

@@ -11,7 +11,7 @@ from tclearn.crypto.digest import digest, sha256
 from tclearn.fl.data import samples_digest
 from tclearn.fl.models.frozen import frozen_digest
 from tclearn.fl.models.model import ModelSpec, describe_net
-from tclearn.fl.models.net import build_net
+from tclearn.fl.models.net_building import build_net
 from tclearn.ledger.format.versions import FORMATS
 from tclearn.loading.data import cohort_seed
 from tclearn.loading.scenario import parse

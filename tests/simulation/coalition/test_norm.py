@@ -8,7 +8,7 @@ import pytest
 
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.models.model import from_bytes, to_bytes
+from tclearn.fl.models.model_files import from_bytes, to_bytes
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.evidence.verify import FalseProof, check_evidence, decode_evidence
 from tclearn.ledger.format.block import RecordType

@@ -8,7 +8,8 @@ from safetensors.torch import load
 
 from tclearn.config.errors import DataMismatchError
 from tclearn.config.user_code.plugins import PluginError
-from tclearn.fl.models.model import flatten, from_bytes
+from tclearn.fl.models.model import flatten
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn

@@ -12,7 +12,8 @@ from tclearn.fl.aggregation.chain import RuleInputs, check_chain, run_chain
 from tclearn.fl.attacks.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
-from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, initial_weights
+from tclearn.fl.models.model_files import to_bytes
 from tclearn.simulation.coalition.learning.combination.own_rules import load_rule
 from tclearn.simulation.coalition.learning.plugins import load_attacks, load_check
 from tests.support.own_code import EXAMPLES, allowed, written

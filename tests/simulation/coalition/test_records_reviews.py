@@ -8,7 +8,7 @@ import pytest
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.data.review_sums import PATIENTS_MIN
 from tclearn.fl.data.timeline import NEVER
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.validation.validate import evaluate
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.notice import OpinionNotice, QualityNotice

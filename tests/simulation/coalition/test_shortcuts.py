@@ -9,7 +9,7 @@ import torch
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.models.model import from_bytes, to_bytes
+from tclearn.fl.models.model_files import from_bytes, to_bytes
 from tclearn.fl.validation.candidate import make_claim
 from tclearn.fl.validation.validate import Reason, ScoredCandidate, evaluate, measure
 from tclearn.ledger.errors import Violation

@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from tclearn.config.user_code.permission import code_allowed
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.formatting.humanize import plural
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.aggregation.base import Aggregation

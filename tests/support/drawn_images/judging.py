@@ -8,7 +8,8 @@ import numpy as np
 
 from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.fl.data.model_inputs import with_image_files
-from tclearn.fl.models.model import as_module, from_bytes
+from tclearn.fl.models.model import as_module
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import models_by_round

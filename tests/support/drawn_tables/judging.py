@@ -9,7 +9,8 @@ import numpy as np
 import tclearn
 from tclearn.config.scenario import Scenario
 from tclearn.datasets.prediction.pipeline import PreprocessingModel
-from tclearn.fl.models.model import as_module, from_bytes
+from tclearn.fl.models.model import as_module
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.data import cohort_seed, divide_dataset, load_dataset
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse

@@ -17,7 +17,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import read_tensors, tensor_digest
 from tclearn.fl.models.batch_norm import as_state, is_log_variance
 from tclearn.fl.models.frozen import digest_frozen_tensors
-from tclearn.fl.models.model import without_extras
+from tclearn.fl.models.model_files import without_extras
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.errors import BlobError, StoreError
 from tclearn.ledger.evidence.reading import read_trusted_chain, read_trusted_state

@@ -16,7 +16,8 @@ from tclearn.fl.data.model_inputs import ModelInputs
 from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import FlError, SpecError
 from tclearn.fl.evaluation.cut_off import CutOff, choose_cut_off
-from tclearn.fl.models.model import ModelSpec, as_module, from_bytes, read_model_spec, to_bytes
+from tclearn.fl.models.model import ModelSpec, as_module
+from tclearn.fl.models.model_files import from_bytes, read_model_spec, to_bytes
 from tclearn.fl.models.onnx import to_onnx, try_graph
 from tclearn.fl.models.state_dict import read_state
 from tclearn.fl.models.trial_rows import as_measured, draw_features, make_up_features

@@ -16,7 +16,7 @@ from tclearn.config.rng import stream
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.privacy.membership_auc import Membership, ScoredRecords, estimate_membership
 from tclearn.fl.privacy.membership_scores import find_input_layer, score_by_gradients, score_by_span
 from tclearn.fl.update import delta_to_bytes

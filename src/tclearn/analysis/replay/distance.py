@@ -11,14 +11,11 @@ from collections.abc import Iterator
 import torch
 
 from tclearn.fl.aggregation.chain import UPDATE_WEIGHTS
-from tclearn.fl.models.model import (
+from tclearn.fl.models.model import ModelSpec, flatten, shapes, statistics_mask
+from tclearn.fl.models.model_files import (
     MOMENTS,
     RULE_NOTES,
-    ModelSpec,
-    flatten,
     read_with_extras,
-    shapes,
-    statistics_mask,
     to_bytes,
     zero_moments,
 )

@@ -12,7 +12,8 @@ import torch
 
 from tclearn.fl.aggregation.chain import UPDATE_WEIGHTS
 from tclearn.fl.errors import UpdateError, WeightsError
-from tclearn.fl.models.model import ModelSpec, flatten, from_bytes, read_with_extras
+from tclearn.fl.models.model import ModelSpec, flatten
+from tclearn.fl.models.model_files import from_bytes, read_with_extras
 from tclearn.fl.precision import GRID_STEP
 from tclearn.fl.update import Delta
 

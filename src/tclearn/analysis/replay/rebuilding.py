@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from tclearn.config.schema.units import PPM
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import UpdateError, WeightsError
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.guide import GuidedStep

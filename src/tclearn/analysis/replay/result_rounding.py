@@ -17,7 +17,8 @@ import torch
 
 from tclearn.config.schema.units import PPM
 from tclearn.fl.evaluation.performance import list_metrics
-from tclearn.fl.models.model import Weights, from_bytes
+from tclearn.fl.models.model import Weights
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.simulation.coalition.baselines import score_run_baselines, train_run_baselines
 from tclearn.simulation.coalition.held_out import HeldOutModel, score_held_out

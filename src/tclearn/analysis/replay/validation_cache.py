@@ -11,7 +11,7 @@ from tclearn.crypto.errors import ProofError, TensorFileError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.validation.validate import AcceptanceThreshold, Check, Validation
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.body import candidate_digest

@@ -8,7 +8,8 @@ import numpy as np
 import torch
 
 from tclearn.config.rng import stream
-from tclearn.fl.models.model import flatten, from_bytes, unflatten
+from tclearn.fl.models.model import flatten, unflatten
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.training.learning import learn
 from tclearn.fl.validation.validate import evaluate
 from tclearn.simulation.coalition.bootstrap import Coalition

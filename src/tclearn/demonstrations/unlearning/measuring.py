@@ -18,7 +18,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.notices import Unlearn
 from tclearn.fl.data import Samples
 from tclearn.fl.data.timeline import NEVER, RecordSet, Timeline
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.privacy.membership_inference import attack_auc, patient_losses
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.learning.records.committed_data import CommittedData

@@ -28,7 +28,8 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import FlError
-from tclearn.fl.models.model import as_tensors, from_bytes, logits, read_model_spec, to_bytes
+from tclearn.fl.models.model import as_tensors, logits
+from tclearn.fl.models.model_files import from_bytes, read_model_spec, to_bytes
 from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.fl.training.numerics import pin
 from tclearn.ledger.state import ChainState

@@ -5,7 +5,8 @@ from pathlib import Path
 
 from tclearn.analysis.exporting.cards import read_model_file
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.models.model import ModelSpec, Weights, read_model_spec, to_bytes
+from tclearn.fl.models.model import ModelSpec, Weights
+from tclearn.fl.models.model_files import read_model_spec, to_bytes
 
 from .errors import MarkError
 from .weight_import import import_weights

@@ -1,7 +1,7 @@
 """Reads a perceptron that other programs saved again, to search it for watermarks.
 
 The file may be safetensors, a PyTorch checkpoint or ONNX, with any floating-point type, tensor
-names and metadata. No code in it is run. `fl.models.model.from_bytes`, which reads the ledger, is
+names and metadata. No code in it is run. `fl.models.model_files`, which reads the ledger, is
 strict.
 """
 

@@ -11,7 +11,8 @@ from tclearn.fl.attacks.attack import Target
 from tclearn.fl.defences.certified_robustness import attack_radius, certified_share
 from tclearn.fl.evaluation.performance import Evaluation
 from tclearn.fl.evaluation.scoring import evaluate
-from tclearn.fl.models.model import Weights, from_bytes
+from tclearn.fl.models.model import Weights
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.tasks import Tallies
 from tclearn.ledger.format.selection import count_tolerated
 

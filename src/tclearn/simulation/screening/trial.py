@@ -27,15 +27,8 @@ from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.data.dataset import Features, Labels, Rows
 from tclearn.fl.evaluation.cut_off import CutOff
-from tclearn.fl.models.model import (
-    ModelSpec,
-    Weights,
-    as_tensors,
-    from_bytes,
-    logits,
-    read_model_spec,
-    without_extras,
-)
+from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, logits
+from tclearn.fl.models.model_files import from_bytes, read_model_spec, without_extras
 from tclearn.fl.tasks.ranking import auroc
 
 from .encrypted import (

@@ -23,7 +23,8 @@ from tclearn.config.user_code.plugins import load_plugin
 from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.data import Samples
 from tclearn.fl.models.generators import seeded
-from tclearn.fl.models.model import RULE_NOTES, as_tensors, unflatten
+from tclearn.fl.models.model import as_tensors, unflatten
+from tclearn.fl.models.model_files import RULE_NOTES
 from tclearn.fl.training.by_autograd import dense_net
 from tclearn.fl.training.loop_memory import LoopState, copy_state
 from tclearn.fl.training.process_settings import settings_restored

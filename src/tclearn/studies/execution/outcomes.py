@@ -12,7 +12,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
 from tclearn.fl.evaluation.performance import Evaluation, Metric
 from tclearn.fl.evaluation.scoring import Score
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.simulation.adversaries.fault_log import FaultAccount
 from tclearn.simulation.coalition.backdoors import list_fitting, measure_triggers

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 from tclearn.config.scenario import Scenario
 from tclearn.fl.evaluation.scoring import evaluate
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.outcome import BlockView, OnBlock
 

@@ -51,7 +51,7 @@ def measure_obedience(
     """How often a model obeys the best of some triggers; None if none of them has victims."""
     # These load torch.
     from tclearn.fl.evaluation.cut_off import choose_cut_off
-    from tclearn.fl.models.model import from_bytes
+    from tclearn.fl.models.model_files import from_bytes
     from tclearn.simulation.coalition.backdoors import measure_triggers
 
     if not targets:

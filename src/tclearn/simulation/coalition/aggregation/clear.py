@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from tclearn.crypto.digest import sha256
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.update import apply, update_digest
 
 from ...engine.payload import NO_COST, Cost, Effects, Work

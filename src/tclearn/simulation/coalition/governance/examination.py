@@ -17,7 +17,8 @@ from tclearn.config.schema.recalls import RecallSection
 from tclearn.fl.attacks.attack import Target
 from tclearn.fl.data import Samples
 from tclearn.fl.defences.backdoor_detection import Hits, find_better_model, hits, trigger_effect
-from tclearn.fl.models.model import Weights, from_bytes
+from tclearn.fl.models.model import Weights
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.notice import MILLION
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround

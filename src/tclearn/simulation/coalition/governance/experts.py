@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from tclearn.config.schema.notices import Opinion
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.validation.validate import estimate
 from tclearn.ledger.format.notice import OpinionNotice
 from tclearn.ledger.state import ChainState

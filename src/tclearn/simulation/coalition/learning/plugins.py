@@ -36,7 +36,8 @@ from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.data import Samples
 from tclearn.fl.models.generators import seeded
-from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, from_bytes, scores_in_float32
+from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, scores_in_float32
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.tasks.segmentation import Segmentation
 
 _UNUSED_STRENGTH: Final = "without meaning", 1.0

@@ -11,7 +11,8 @@ from collections.abc import Callable
 from itertools import takewhile
 from typing import Any
 
-from tclearn.fl.models.model import Weights, from_bytes
+from tclearn.fl.models.model import Weights
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround
 
 from ...coalition.bootstrap import Coalition

@@ -13,7 +13,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.evaluation.performance import Evaluation, Metric
 from tclearn.fl.evaluation.sampling_error import jackknife, standard_error
 from tclearn.fl.evaluation.scoring import Score, tally
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.tasks import CLASSIFICATION, Tallies, Task
 from tclearn.formatting.humanize import percent
 from tclearn.text import quote_cell

@@ -17,7 +17,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.sections import ProtocolSection
 from tclearn.fl.data.timeline import NEVER, Timeline
 from tclearn.fl.evaluation.scoring import try_evaluate
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.privacy.dp import number_patients
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.data_commitments import UNLEARNING

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from tclearn.config.scenario import Scenario
-from tclearn.fl.models.model import without_extras
+from tclearn.fl.models.model_files import without_extras
 from tclearn.formatting.humanize import finite_or_none
 from tclearn.ledger.storage.folder_names import replica_name, unescape
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.models.model import read_with_extras, to_bytes
+from tclearn.fl.models.model_files import read_with_extras, to_bytes
 from tclearn.fl.validation.candidate import Candidate, ModelClaim, make_claim
 from tclearn.ledger.format.candidate import ModelCandidate, Submission, UpdateEntry
 from tclearn.ledger.format.guide import GuidedStep

@@ -17,7 +17,8 @@ import torch
 from tclearn.crypto.digest import sha256
 from tclearn.fl.data import Samples
 from tclearn.fl.evaluation.sampling_error import count_patients
-from tclearn.fl.models.model import flatten, from_bytes
+from tclearn.fl.models.model import flatten
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.quantize import Rounding
 from tclearn.fl.tasks import MILLION
 from tclearn.fl.update import Delta, apply, l2_norm, subtract_base

@@ -15,7 +15,7 @@ from tclearn.fl.data.dataset import Rows
 from tclearn.fl.data.quality import image_quality
 from tclearn.fl.data.timeline import Calendar, RecordSet
 from tclearn.fl.errors import DataError
-from tclearn.fl.models.model import from_bytes
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.privacy.dp import number_patients
 from tclearn.ledger.data_commitments import DataCommitmentState
 from tclearn.ledger.format.data_blocks import (

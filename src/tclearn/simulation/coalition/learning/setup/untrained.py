@@ -7,7 +7,8 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.data import Samples
 from tclearn.fl.evaluation.scoring import Score
-from tclearn.fl.models.model import ModelSpec, from_bytes
+from tclearn.fl.models.model import ModelSpec
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.validation.candidate import ModelClaim
 from tclearn.ledger.format.model import ModelFile
 

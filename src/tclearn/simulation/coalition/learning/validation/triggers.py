@@ -13,7 +13,8 @@ from tclearn.fl.attacks.attack import Target
 from tclearn.fl.defences.backdoor_detection import trigger_effect
 from tclearn.fl.evaluation.settled import Settled
 from tclearn.fl.kept_work import JSON
-from tclearn.fl.models.model import Weights, from_bytes
+from tclearn.fl.models.model import Weights
+from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.validation.validate import Reason, Validation
 from tclearn.ledger.format.notice import MILLION
 from tclearn.ledger.format.recall import Trigger
