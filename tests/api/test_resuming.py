@@ -126,6 +126,10 @@ def test_another_seed_or_frame_is_refused_and_leaves_no_file():
     for change in {"seed": 9}, {"settings": {"rounds": 9}}, {"out": "b"}, {"data": draw_frame()}:
         with pytest.raises(tclearn.ScenarioError):
             tclearn.run("out", **change, resume=True)
+    stopped = tclearn.load_run("out")
+    for unsupported in stopped, stopped.scenario:
+        with pytest.raises(tclearn.ScenarioError, match=f"found {type(unsupported).__name__}"):
+            tclearn.run(unsupported, resume=True)
     assert list_files() == before
 
 

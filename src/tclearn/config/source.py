@@ -7,6 +7,7 @@ value.
 import re
 from collections.abc import Mapping
 from difflib import get_close_matches
+from os import PathLike
 from pathlib import Path
 from typing import Any, Final, Literal, TypeAlias
 
@@ -55,14 +56,19 @@ def read_python_source(
         return document
     if is_named(source):
         return open_document(source, kind)
-    return read_document(str(source), f"the {kind}", kind)
+    if not isinstance(source, str):  # callers in notebooks are not type-checked
+        raise ScenarioError(
+            f"the {kind}: expected a name, a path, YAML text or a mapping, found "
+            f"{type(source).__name__}"
+        )
+    return read_document(source, f"the {kind}", kind)
 
 
 def is_named(source: Source) -> bool:
     """Whether a source is a name or a path, and so can appear in a command."""
     if isinstance(source, str):
         return "\n" not in source and ": " not in source
-    return not isinstance(source, Mapping)
+    return isinstance(source, PathLike)
 
 
 def document_kind(document: Document) -> Kind | None:
