@@ -188,3 +188,13 @@ def test_one_event_does_not_lower_the_upper_limit_of_a_share():
 def test_a_defence_that_always_detects_beats_one_that_never_does():
     gap = estimate_difference("detection_rate", shares(1) * 10, shares(0) * 10, 0.95)
     assert gap.interval.low > 0
+
+
+@pytest.mark.parametrize("pooled", [1_500_000, -500_000])
+def test_an_interval_holds_a_mean_that_lies_outside_the_usual_range(pooled):
+    rows = [
+        {"test_metric": "likelihood", "test_score": 900_000, "test_pooled": pooled + gap}
+        for gap in (0, 20_000, 10_000)
+    ]
+    mean = estimate_mean("test_pooled", rows, 0.95)
+    assert mean.interval.low < mean.value < mean.interval.high

@@ -96,18 +96,22 @@ def find_range(of: str, rows: Rows) -> Quantity:
     """Return the unit and range of a measure in some runs.
 
     An R² on T has no lower bound. A likelihood has no upper one if the task's loss can be negative.
+    A range that the measured values leave is no range at all.
     """
     measure = _find_measure(of)
     quantity = measure.quantity
     metrics = {measure.choose_metric(None, row.get(METRIC)) for row in rows}
-    is_above_one = "likelihood" in metrics and any(
+    values = (row[of] for row in rows if row.get(of) is not None)
+    is_left = any(not quantity.least <= value <= quantity.most for value in values)
+    has_negative_loss = "likelihood" in metrics and any(
         (row.get("test_score") or 0) > PPM for row in rows
     )
-    is_below = any(row.get(of) is not None and row[of] < quantity.least for row in rows)
-    if "r2" not in metrics and not (is_above_one or is_below):
-        return quantity
-    is_gain = quantity.least < 0
-    return replace(quantity, least=-inf, most=inf if is_gain or is_above_one else quantity.most)
+    if has_negative_loss or (is_left and "r2" not in metrics):
+        return replace(quantity, least=-inf, most=inf)
+    if "r2" in metrics:
+        is_gain = quantity.least < 0
+        return replace(quantity, least=-inf, most=inf if is_gain else quantity.most)
+    return quantity
 
 
 def estimate_mean(of: str, rows: Rows, confidence: float) -> Mean:
