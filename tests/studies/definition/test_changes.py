@@ -304,3 +304,16 @@ question: {kind: mean, of: latency_us}
         assert (family.axes, len(family.task.scenario.hospitals)) == ({"size": "large"}, 7)
     with pytest.raises(ScenarioError, match="did you mean 'large'"):
         planned(text, "sweep.size=[larg]")
+
+
+def test_a_label_that_an_override_chooses_keeps_the_files_beside_its_study(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    text = """
+study: x
+scenario: {data: {label: y, patient: each-row}}
+sweep: {cohort: {mine: {data.source: d.csv}, other: {data.source: e.csv}}}
+"""
+    folder = tmp_path / "study"
+    (axis,) = parse(text, "s.yaml", folder, ["sweep.cohort=[mine]"]).axes
+    (point,) = axis.points
+    assert [setting.value for setting in point.settings] == [str(folder / "d.csv")]
