@@ -90,6 +90,13 @@ def test_every_command_that_trains_stops_before_it_writes(command, frame, keys, 
     assert {path.name for path in Path().iterdir()} == {"t.csv", "s.yaml", "study.yaml"}
 
 
+@pytest.mark.parametrize("command", ["calibrate", "unlearning"])
+def test_the_other_commands_that_train_stop_too(command):
+    save(table(), "")
+    status, _, said = called(command, "s.yaml")
+    assert (status, "data.patient" in said) == (2, True)
+
+
 SITE = ROWS % 3
 WORDS = "columns: {categories: [x]}"
 FLAWS = {

@@ -1,4 +1,4 @@
-"""Reviews the user's files before new training starts: in a run, a study or a threshold.
+"""Reviews the user's files before new training starts, as in a run, a study or a threshold.
 
 They stop for all that `data check` would declare or stop for. Opening and auditing stored results
 never come here, nor does resuming a run. A study or threshold resumes only under the version that

@@ -20,10 +20,14 @@ def unlearning(
 ) -> Output:
     """Test unlearning by membership inference, against a model retrained from scratch."""
     from tclearn.config.source import open_document
+    from tclearn.loading.data_review import review_data
     from tclearn.loading.scenario import scenario_from
+    from tclearn.osutil.signals import write_stderr
 
     document = open_document(scenario)
     loaded = scenario_from(document, overrides or ())
+    with document.locating():
+        review_data([loaded], write_stderr)
     with document.locating(), progress_bar() as bar:
         from .measuring import measure_unlearning  # loads torch
         from .wording import unlearning_output
