@@ -20,7 +20,14 @@ from tclearn.crypto.encrypted_file import KEY_SIZE, decrypt_file, encrypt_file
 from tclearn.crypto.errors import EncryptedFileError
 
 from ..errors import BlobError, StoreError
-from .durability import is_absent, open_regular, read_regular, replace_file, without_leftover
+from .durability import (
+    is_absent,
+    open_regular,
+    read_regular,
+    replace_file,
+    without_leftover,
+    write_private,
+)
 
 BLOB_SIZE_MAX = 1024 * 1024 * 1024
 """The maximum size of a blob that is read, in bytes: twice the largest model that can be
@@ -212,7 +219,7 @@ def add_key(directory: Path, key: bytes) -> None:
     path = directory.parent / KEY_FILE
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        replace_file(path, b"".join([*keys, key]), mode=0o600)
+        write_private(path, b"".join([*keys, key]), durable=True)
     except OSError as error:
         raise StoreError(f"cannot write {path}: {error.strerror}") from None
 

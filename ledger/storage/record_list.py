@@ -19,7 +19,7 @@ from tclearn.crypto.digest import DIGEST_SIZE, Digest
 
 from ..errors import StoreError
 from ..format.data_blocks import SALT_SIZE
-from .durability import read_regular, replace_file
+from .durability import read_regular
 
 HOSPITALS_FOLDER: Final = "hospitals"
 """Holds the private folder of each hospital."""
@@ -40,12 +40,6 @@ class RecordList:
     """`SALT_SIZE` bytes for each record."""
     withdrawn: Mapping[str, int]
     """By patient, the first round without consent."""
-
-
-def write_private(file: Path, content: bytes, *, durable: bool = False) -> None:
-    """Replace a file in a folder that only its owner can read, and sync it if `durable`."""
-    file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    replace_file(file, content, mode=0o600, durable=durable)
 
 
 def encode_record_list(listed: RecordList) -> bytes:

@@ -17,7 +17,8 @@ from tclearn.ledger.format.data_blocks import (
     salted_root,
 )
 from tclearn.ledger.format.record import frame
-from tclearn.ledger.storage.record_list import RecordList, encode_record_list, write_private
+from tclearn.ledger.storage.durability import write_private
+from tclearn.ledger.storage.record_list import RecordList, encode_record_list
 from tests.corpus.attacks import (
     staged,
 )

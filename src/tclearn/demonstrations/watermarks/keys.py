@@ -12,7 +12,12 @@ from typing import Final
 
 from tclearn.crypto.digest import digest
 from tclearn.datasets.files.encodings import decode_text
-from tclearn.ledger.storage.durability import create_file, read_regular, replace_file
+from tclearn.ledger.storage.durability import (
+    PRIVATE_MODE,
+    create_file,
+    read_regular,
+    write_private,
+)
 
 from .errors import MarkError
 from .methods.signs import KEY_SIZE
@@ -40,7 +45,7 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
         if make and not path.exists():
             path.parent.mkdir(parents=True, exist_ok=True)
             with suppress(FileExistsError):  # another command has just made it, and uses it
-                create_file(path, secrets.token_hex(KEY_SIZE).encode() + b"\n", mode=0o600)
+                create_file(path, secrets.token_hex(KEY_SIZE).encode() + b"\n", mode=PRIVATE_MODE)
         for _ in range(_WAITS_MAX):
             if _read_text(path):
                 break
@@ -79,6 +84,6 @@ def note_bit_count(path: Path, bits: int, *, is_new: bool) -> None:
         return
     lines = [key.hex(), *(f"bits {each}" for each in ([bits] if is_new else [*counts, bits]))]
     try:
-        replace_file(path, "\n".join([*lines, ""]).encode(), mode=0o600)
+        write_private(path, "\n".join([*lines, ""]).encode(), durable=True)
     except OSError as error:
         raise MarkError(f"cannot record the length in the key {path}: {error.strerror}") from None

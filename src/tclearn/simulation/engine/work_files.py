@@ -23,7 +23,12 @@ from tclearn.crypto.errors import EncodingError
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.record import frame
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
-from tclearn.ledger.storage.durability import read_regular, replace_file, write_all
+from tclearn.ledger.storage.durability import (
+    PRIVATE_MODE,
+    read_regular,
+    replace_file,
+    write_all,
+)
 from tclearn.ledger.storage.frames import StoredRecord, read_frames
 from tclearn.ledger.storage.stores import Blobs, MemoryBlobs
 
@@ -64,7 +69,7 @@ class WorkFiles:
         folder.mkdir(mode=0o700, exist_ok=True)
         log = folder / _LOG_FILE
         self._log: int | None = system.open_descriptor(
-            log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600
+            log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, PRIVATE_MODE
         )
         self._earlier_bytes = self._load(log)
         os.ftruncate(self._log, self._earlier_bytes)
@@ -116,7 +121,7 @@ class WorkFiles:
 
     def _put(self, content: bytes) -> list[Digest]:
         name = sha256(content)
-        replace_file(self._folder / name.hex(), content, mode=0o600, durable=False)
+        replace_file(self._folder / name.hex(), content, mode=PRIVATE_MODE, durable=False)
         if name not in self._large:
             self._large.add(name)
             self._added.add(name)

@@ -13,7 +13,7 @@ from nacl.secret import Aead
 from tclearn.config.schema.units import PPM
 from tclearn.crypto.digest import digest
 from tclearn.crypto.homomorphic.ckks import CkksKey
-from tclearn.ledger.storage.durability import replace_file
+from tclearn.ledger.storage.durability import replace_file, write_private
 from tclearn.osutil.files import check_new, write_new
 
 from .errors import VaultError
@@ -53,7 +53,7 @@ def create_vault(folder: Path, key_path: Path) -> Vault:
     for parent in (folder, key_path.parent):
         parent.mkdir(parents=True, exist_ok=True)
     # The key comes first: after a crash there must be no vault without one.
-    replace_file(key_path, to_bytes(SecretKeyFile(public.owner, key.secret())), mode=0o600)
+    write_private(key_path, to_bytes(SecretKeyFile(public.owner, key.secret())), durable=True)
     replace_file(own_public_key(key_path), to_bytes(public))
     write_new({folder / PUBLIC_KEY: to_bytes(public)}, "VAULT")
     return Vault(folder)

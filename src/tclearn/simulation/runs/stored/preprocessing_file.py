@@ -25,8 +25,7 @@ from tclearn.fl.tasks import CLASSIFICATION, TASKS, Task
 from tclearn.fl.tasks.regression import Regression
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.genesis import Genesis
-from tclearn.ledger.storage.durability import read_regular
-from tclearn.ledger.storage.record_list import write_private
+from tclearn.ledger.storage.durability import read_regular, write_private
 
 from ...engine.directory import RunDirectory
 

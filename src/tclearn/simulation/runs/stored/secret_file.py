@@ -6,8 +6,7 @@ from typing import Final
 from tclearn.config.scenario import Scenario
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.genesis import Genesis
-from tclearn.ledger.storage.durability import read_regular
-from tclearn.ledger.storage.record_list import write_private
+from tclearn.ledger.storage.durability import read_regular, write_private
 
 from ...coalition.keys import SECRET_SIZE, voting_key
 from ...engine.directory import RunDirectory
