@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.config import provenance
-from tclearn.config.provenance import PACKAGES, environment, sources
+from tclearn.config.provenance import MODULES, PACKAGES, environment, sources
 from tclearn.crypto.digest import sha256
 from tclearn.simulation.runs.reading.inputs import _compare_environments
 from tests.support.engine import MADE_BY, run
@@ -38,7 +38,8 @@ def modules(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     for name in PACKAGES:
         (tmp_path / name / "inner").mkdir(parents=True)
         (tmp_path / name / "inner" / "module.py").write_text("x = 1\n")
-    (tmp_path / "system.py").touch()
+    for name in MODULES:
+        (tmp_path / name).touch()
     monkeypatch.setattr(provenance, "_ROOT", tmp_path)
     return tmp_path
 

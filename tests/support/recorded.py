@@ -36,7 +36,7 @@ def recorded(folder: Path, *overrides: str, events: int | None = None, text: str
     folder.mkdir(exist_ok=True)
     scenario, run = folder / "small.yaml", folder / "run"
     scenario.write_text(text, "utf-8")
-    with patch.object(command, "_stopping", lambda: _stopping(events)):
+    with patch.object(command, "stop_on_signal", lambda _message: _stopping(events)):
         command.run(str(scenario), out=run, overrides=list(overrides), quiet=True)
     return run
 
