@@ -4,6 +4,9 @@ Every hospital trains the current model on the root set, a small public data set
 update, the "guide", sets the length of the round's step, as in FLTrust (Cao et al., 2021). Unlike
 FLTrust, the step needs only the mean of the directions, so single updates can stay hidden. Source:
 docs/spec/guide.md.
+
+The median of declared norms would fail as the length if most of them are tiny. A line search from a
+fixed cap would give large steps to attackers who fit the shared validation set.
 """
 
 from dataclasses import replace
