@@ -16,7 +16,7 @@ from safetensors.torch import load_file, save
 import tclearn
 from tclearn.datasets.arrays import read_npz
 from tclearn.datasets.prediction.pipeline import PreprocessingModel
-from tclearn.demonstrations.watermarks.weight_import import import_weights
+from tclearn.demonstrations.watermarks.suspects import import_weights
 from tclearn.fl.data.preprocessing import DEFAULT_PREPARATION, fit_preprocessing
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights, scores
