@@ -153,7 +153,7 @@ def test_arrays_need_no_answer_and_have_no_key_to_settle_a_finding():
 def test_a_stored_run_without_an_answer_is_read_but_not_run_again(monkeypatch):
     save(table(later=Y), "")
     with monkeypatch.context() as earlier:
-        earlier.setattr(data_review, "review_data", lambda *_: None)
+        earlier.setattr("tclearn.simulation.runs.writing.starting.review_data", lambda *_: None)
         assert called("run", "s.yaml", "--out", "out")[0] == 0
     for words in (("audit", "out", "--level", "L5"), ("replay", "out"), ("export-model", "out")):
         assert called(*words)[0] == 0

@@ -49,7 +49,7 @@ def as_utf8(path: Path, data: bytes, declared: str | None) -> bytes:
         line = error.object.count(b"\n", 0, error.start) + 1
         raise EncodingError(
             f"{path}, line {line}: byte 0x{error.object[error.start]:02x} is not {encoding}; save "
-            "the file as UTF-8 (Excel: CSV UTF-8), or set data.encoding to its code page, such as "
+            "the file as UTF-8 (Excel: CSV UTF-8), or set data.encoding, such as the code page "
             "cp1252 (Western), cp1250 (Central European), cp1251 (Cyrillic), cp932 or gbk"
         ) from None
 
