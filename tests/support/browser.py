@@ -22,7 +22,9 @@ from playwright.sync_api import (
 from tests.support.program import TIME_LIMIT_S
 
 _TIME_LIMIT_MS = 1000 * TIME_LIMIT_S
-"""Playwright's own limits, from five seconds on, would fail a test on a busy machine."""
+"""For starting the browser and loading a page, which may take long on a busy machine."""
+_WAIT_MAX_MS = 15_000
+"""For an assertion or action on a loaded page. Reports fetch nothing, so they answer at once."""
 LAUNCH = (
     "--no-sandbox",
     "--disable-gpu",
@@ -52,12 +54,14 @@ def chromium() -> Iterator[Browser]:
     executable = shutil.which("chromium") or shutil.which("chromium-browser")
     if executable is None:
         pytest.skip("there is no chromium on this machine")
-    expect.set_options(timeout=_TIME_LIMIT_MS)
+    expect.set_options(timeout=_WAIT_MAX_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=executable, args=list(LAUNCH), timeout=_TIME_LIMIT_MS
         )
-        browser.new_context().set_default_timeout(_TIME_LIMIT_MS)
+        context = browser.new_context()
+        context.set_default_navigation_timeout(_TIME_LIMIT_MS)
+        context.set_default_timeout(_WAIT_MAX_MS)
         _idle_tabs[browser] = []
         yield browser
         del _idle_tabs[browser]
