@@ -17,7 +17,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.certificates import Evidence, check_trial_certificate
 from tclearn.simulation.consensus_only.properties import Property
-from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
+from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial, without_collector
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, build_trial
 from tclearn.simulation.consensus_only.values import derive_slot_values
 from tclearn.simulation.consensus_only.wire import Certificate
@@ -307,6 +307,19 @@ def test_memory_does_not_grow_from_trial_to_trial() -> None:
     finally:
         tracemalloc.stop()
     assert after - before < 20_000
+
+
+@pytest.mark.parametrize("protocol", VOTING)
+@pytest.mark.parametrize("network", [{}, ideal_network()], ids=["routed", "uniform"])
+def test_a_trial_leaves_nothing_for_the_cycle_collector(protocol, network):
+    crash = {"kind": "crash", "hospital": "hospital-1", "at": "10 ms", "recover": "1 s"}
+    keys = {"hospitals": 4, "rounds": 2, "protocol": {"name": protocol}, "network": network}
+    trial = build_trial(Scenario.model_validate({"scenario": "x", "faults": [crash], **keys}))
+    run_trial(trial)
+    gc.collect()
+    with without_collector():
+        run_trial(trial)
+        assert gc.collect() == 0
 
 
 def test_the_latency_of_a_slot_includes_an_outage_of_all_hospitals() -> None:

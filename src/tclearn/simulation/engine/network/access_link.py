@@ -6,7 +6,6 @@ for it. A message thus needs no event of the clock apart from its delivery.
 """
 
 from bisect import bisect_left, bisect_right
-from copy import copy
 from math import inf
 from typing import Final, Self
 
@@ -25,7 +24,7 @@ class AccessLink:
 
     def copy(self) -> Self:
         """Return a link with the same bookings, on which a transfer can be tried out."""
-        link = copy(self)
+        link = type(self)(self._bits_per_s)
         link._edges_us = self._edges_us.copy()
         return link
 
