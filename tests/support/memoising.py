@@ -5,6 +5,7 @@ compute for themselves, and so do the tests of the core packages, which test the
 """
 
 from functools import lru_cache, partial, wraps
+from io import StringIO
 
 import pytest
 import vl_convert
@@ -18,7 +19,7 @@ from tclearn.crypto.keys import signature
 _SIGNATURES_MAX = 8192
 _TEXT_LENGTH_MAX = 10_000
 """Longer YAML texts are rare, and their events are large."""
-_TEXTS_MAX = 64
+_TEXTS_MAX = 512
 
 _load_verifier = signature._verifier
 _verify_proof = norm_proof.verify
@@ -54,8 +55,21 @@ def _known_events(_text):
     return []
 
 
-class _YamlParsingOnce(YAML):
-    """Caches only the YAML library's events; the program still builds each value from them."""
+@lru_cache(_TEXTS_MAX)
+def _known_dump(_tree_repr, _width, _style):
+    """The cache of a tree's YAML text, which stays empty until the tree is fully written."""
+    return []
+
+
+class _RememberingYaml(YAML):
+    """Caches the YAML library's texts and events; the program still builds each value from them."""
+
+    def dump(self, data, stream):
+        known = _known_dump(repr(data), self.width, self.default_flow_style)
+        if not known:
+            super().dump(data, text := StringIO())
+            known.append(text.getvalue())
+        stream.writelines(known)
 
     def parse(self, stream):
         known = _known_events(stream) if len(stream) <= _TEXT_LENGTH_MAX else []
@@ -73,7 +87,7 @@ def memoise(patch: pytest.MonkeyPatch) -> None:
     """Replace the functions for as long as the patch lasts."""
     patch.setattr(signature, "_verifier", lambda *key: partial(_is_signed, *key))
     patch.setattr(norm_proof, "verify", _verify_proof_once)
-    patch.setattr(yaml_loader, "YAML", _YamlParsingOnce)
+    patch.setattr(yaml_loader, "YAML", _RememberingYaml)
     patch.setattr(vl_convert, "vegalite_to_svg", _draw_once)
 
 
