@@ -14,7 +14,6 @@ from itertools import pairwise
 from typing import Any, Final, TypeAlias
 
 import numpy as np
-from pydantic import TypeAdapter
 
 from tclearn.config.faults import Fault, Partition
 from tclearn.config.user_code.plugin_refs import is_plugin
@@ -23,12 +22,12 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries.expansion import add_to_first_side, plan_split, plan_splitting
 from tclearn.simulation.adversaries.splitting import SEARCH_MAX, minimal_splittings
 
+from ..task import parse_faults
 from .arena import AttackContext
 
 Scheme: TypeAlias = Callable[[AttackContext, int, np.random.Generator], tuple[Fault, ...]]
 """A function that returns the faults of an attack, given its context, turn and random generator."""
 
-_FAULTS: Final[TypeAdapter[tuple[Fault, ...]]] = TypeAdapter(tuple[Fault, ...])
 
 _CUTS_MAX: Final = 4
 """The most partitions that follow each other in one attack."""
@@ -84,7 +83,7 @@ def twins(context: AttackContext, turn: int, rng: np.random.Generator) -> tuple[
     """Attack by running each liar twice, under a few random partitions that then heal."""
     liars = context.liars(turn, rng)
     fault_entries = [{"kind": "twin", "hospital": liar} for liar in liars]
-    return _parse_faults(
+    return parse_faults(
         [*fault_entries, *_draw_partitions(context.instances(liars), rng, drop=False)]
     )
 
@@ -96,7 +95,7 @@ def equivocation(context: AttackContext, turn: int, rng: np.random.Generator) ->
     what = kinds[turn // max(1, len(context.placements)) % len(kinds)]
     fault_entries = [{"kind": "equivocate", "hospital": liar, "what": what} for liar in liars]
     cuts = _draw_partitions(context.hospitals, rng, drop=False) if rng.random() < 0.5 else []
-    return _parse_faults([*fault_entries, *cuts])
+    return parse_faults([*fault_entries, *cuts])
 
 
 def mutation(context: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
@@ -104,7 +103,7 @@ def mutation(context: AttackContext, turn: int, rng: np.random.Generator) -> tup
     percent = (10, 30, 100)[int(rng.integers(3))]
     fault_entries = _mutations(context.liars(turn, rng), percent)
     cuts = _draw_partitions(context.hospitals, rng, drop=False) if rng.random() < 0.5 else []
-    return _parse_faults([*fault_entries, *cuts])
+    return parse_faults([*fault_entries, *cuts])
 
 
 def schedules(context: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
@@ -113,10 +112,10 @@ def schedules(context: AttackContext, turn: int, rng: np.random.Generator) -> tu
     fault_entries = _mutations(liars, int(rng.integers(1, 60)))
     if rng.random() < 0.5:
         fault_entries += [{"kind": "twin", "hospital": liar} for liar in liars]
-        return _parse_faults(
+        return parse_faults(
             [*fault_entries, *_draw_partitions(context.instances(liars), rng, drop=True)]
         )
-    return _parse_faults([*fault_entries, *_draw_partitions(context.hospitals, rng, drop=True)])
+    return parse_faults([*fault_entries, *_draw_partitions(context.hospitals, rng, drop=True)])
 
 
 def choose_scheme(name: str) -> Scheme:
@@ -130,7 +129,7 @@ def choose_scheme(name: str) -> Scheme:
         liars = context.liars(turn, rng)
         fault_entries = [{"kind": name, "hospital": liar} for liar in liars]
         cuts = _draw_partitions(context.hospitals, rng, drop=False) if rng.random() < 0.5 else []
-        return _parse_faults([*fault_entries, *cuts])
+        return parse_faults([*fault_entries, *cuts])
 
     return custom_scheme
 
@@ -143,10 +142,6 @@ SCHEMES: Final[Mapping[str, Scheme]] = {
     "schedules": schedules,
 }
 """The scheme of each built-in adversary, by its name."""
-
-
-def _parse_faults(fault_entries: Sequence[Mapping[str, Any]]) -> tuple[Fault, ...]:
-    return _FAULTS.validate_python(tuple(fault_entries))
 
 
 def _mutations(liars: Sequence[NodeId], percent: int) -> list[dict[str, Any]]:
