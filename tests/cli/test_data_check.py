@@ -89,7 +89,7 @@ def test_each_column_has_its_role_kind_values_and_gaps(found: dict[str, Any]) ->
         ("ward", "'SURGERY', 'Surgery' differ in spelling only"),
         ("age", "is 999 in 8 rows, far from all others"),
         ("glucose", "18 times as large at 'Hôpital Évry'"),
-        ("discharged_dead", "alone predicts the outcome for 100.0 % of the rows"),
+        ("discharged_dead", "for 100.0 % of the rows"),
     ],
 )
 def test_what_looks_odd_is_a_remark(found: dict[str, Any], column: str, remark: str) -> None:

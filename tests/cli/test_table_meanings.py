@@ -46,12 +46,11 @@ def test_a_named_label_with_a_very_rare_class_gets_a_scenario():
     assert "\nscenario:" in out
 
 
-def test_folds_and_phone_numbers_are_no_features(tmp_path):
+def test_folds_are_no_features(tmp_path):
     rng = np.random.default_rng(1)
     file = table(
         tmp_path,
         platelets=rng.integers(150_000, 450_000, COUNT),
-        contact=rng.integers(4_700_000_000, 4_800_000_000, COUNT),
         owns_phone=[0, 1, 1],
         stroke=[0, 1],
         subset=["Train", "Train", "Test"],

@@ -166,7 +166,7 @@ def test_a_code_for_an_unknown_target_costs_its_rows(code):
         (BMI, np.exp(BMI / 10).round(3)),
         (ILL, np.where(EVERY % 3, np.nan, 10 * ILL + AGE / 100)),
         (BMI, np.where(EVERY % 3, np.nan, 2.2 * BMI)),
-        (BMI, (BMI > 30) * 1),
+        (GRADE, np.array([*"abcd"])[GRADE - 1]),
     ],
     ids=[
         "category",
@@ -177,7 +177,7 @@ def test_a_code_for_an_unknown_target_costs_its_rows(code):
         "number",
         "a third",
         "a third of a number",
-        "a cut",
+        "all categories",
     ],
 )
 def test_a_leak_is_left_out(outcome, leak):
@@ -198,6 +198,23 @@ def test_a_leak_is_left_out(outcome, leak):
 def test_a_strong_predictor_stays(outcome, predictor):
     save(outcome=outcome, x=predictor.round(2))
     assert_read_as_it_is()
+
+
+@pytest.mark.parametrize(
+    ("outcome", "values"),
+    [
+        (BMI, (BMI > 30) * 1),
+        (BMI + 20 * SOME, SOME * 1),
+        (GRADE, (GRADE == 2) * 1),
+        (GRADE, np.where(GRADE == 2, BMI, np.nan)),
+        (ILL, (1_500_000 + 100_000 * NOISE).round() * 10 + EVERY % 10),
+    ],
+    ids=["a cut", "a strong effect", "one class", "gaps in other classes", "long numbers"],
+)
+def test_what_may_be_a_real_feature_is_a_stop_and_never_left_out(outcome, values):
+    save(outcome=outcome, x=values)
+    assert list_stops() == ["x"]
+    assert_read_as_it_is("data.confirmed=x")
 
 
 def test_a_leak_that_is_the_only_feature_is_a_stop():

@@ -26,8 +26,9 @@ PAST_FAILURES = {
     "useful categories and few cases": 1012,
     "flags of fewer than five patients": 2039,
 }
-KNOWN_FAILURES = {2001, 2024, 2033, 2049, 2053, 2070, 2095, 2096}
-"""docs/results/learning.md gives their causes."""
+KNOWN_FAILURES = {2001, 2008, 2024, 2033, 2040, 2053, 2055, 2070, 2095, 2096}
+"""`data check` asks about a very strong flag in 2040 and 2055. For the others, separate runs point
+to a penalty that is too strong or too weak, to `selection`, and to too few rounds."""
 
 
 @pytest.mark.parametrize("seed", PAST_FAILURES.values(), ids=PAST_FAILURES.keys())

@@ -54,7 +54,7 @@ def leak(rows: pd.DataFrame, task: str, rng: Rng) -> Effect | None:
     ]
     is_number = task == "regression"
     rows["billed"] = (rows["outcome"] * 1.7 + 3) if is_number else forms[rng.integers(len(forms))]
-    return "columns.drop", "billed"
+    return "stop" if task == "classes" else "columns.drop", "billed"  # it gives only one class
 
 
 def spellings(rows: pd.DataFrame, task: str, rng: Rng) -> Effect | None:

@@ -1,14 +1,16 @@
 """Finds features that leak the outcome.
 
 A feature leaks if its values, or whether they are missing, give the outcome. An exact leak is
-dropped. A near leak is a stop, because only the user can tell it from an excellent test.
+dropped. A near leak is a stop, because only the user can tell it from an excellent test. So is a
+column that gives only a part of the outcome, such as one class of several or the highest numbers: a
+rare condition with a strong effect does that too.
 
 If a time of survival counts from an earlier origin, such as birth, nobody's event precedes their
 entry. The entry then predicts the time although it says nothing about the risk. Its sign is that
 it never exceeds the time of its own row, although it exceeds those of many others.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -81,6 +83,11 @@ class _Fit(NamedTuple):
     accuracy: float
 
 
+def _as_partial(fits: Iterable[_Fit]) -> list[_Fit]:
+    """Return the fits of rules that give only a part of the outcome, which are never exact."""
+    return [fit._replace(is_exact=False) for fit in fits]
+
+
 def list_outcomes(dataset: Dataset) -> Outcomes:
     """Return the label, or else the targets, of which those with two values count as classes."""
     if dataset.targets is None:
@@ -122,10 +129,11 @@ def find_leak(dataset: Dataset, index: int, outcomes: Outcomes) -> Iterator[Find
     if outcomes.numbers and len(flags := np.unique(column[present])) == 2:  # it may cut a number
         classes = (column[present] == flags[1]).astype(np.int64)
         for target in outcomes.numbers:
-            fits += _predict_alone(target[rows][present], classes, 0)
+            fits += _as_partial(_predict_alone(target[rows][present], classes, 0))
     if fits:
         is_exact, accuracy = max(fits)
-        text = f"alone predicts the outcome for {100 * accuracy:.1f} % of the rows: {_QUESTION}"
+        rows_text = f"{100 * accuracy:.1f} % of the rows"
+        text = f"alone predicts the outcome, or a part of it, for {rows_text}: {_QUESTION}"
         yield Finding(name, text, _DROP if is_exact else STOP)
     elif _implies_class(column, category_count, outcomes, rows):
         yield Finding(name, f"has a value whose many rows all have one outcome: {_QUESTION}")
@@ -203,7 +211,8 @@ def _predict_alone(values: Measurements, labels: Labels, category_count: int) ->
     missing = np.isnan(values)
     classes = np.flatnonzero(np.bincount(labels))[:_CLASSES_MAX]
     for members in (labels == label for label in classes if missing.any()):
-        yield from _fit_groups(missing.astype(np.int64), members)
+        of_gaps = _fit_groups(missing.astype(np.int64), members)
+        yield from of_gaps if len(classes) <= 2 else _as_partial(of_gaps)
         is_ample = min(members.sum(), (~members).sum()) >= _NEAR_MINORITY_MIN
         if is_ample and abs(_correlate(1.0 * missing, 1.0 * members)) >= _GAP_CORRELATION_MIN:
             agreement = float((missing == members).mean())
@@ -214,8 +223,11 @@ def _predict_alone(values: Measurements, labels: Labels, category_count: int) ->
     distinct, codes = np.unique(values[~missing], return_inverse=True)
     labels = labels[~missing]
     if category_count or len(distinct) <= 2:
-        for label in classes if _ROWS_PER_CATEGORY_MIN * len(distinct) <= len(codes) else ():
-            yield from _fit_groups(codes, labels == label)
+        if _ROWS_PER_CATEGORY_MIN * len(distinct) <= len(codes):
+            by_class = [fit for label in classes for fit in _fit_groups(codes, labels == label)]
+            yield from (
+                sorted(by_class)[:1] if len(by_class) == len(classes) else _as_partial(by_class)
+            )
         return
 
     # One of several classes may just be easy, so a leak has a threshold between all of them.

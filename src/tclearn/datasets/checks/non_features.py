@@ -10,7 +10,7 @@ from typing import Final
 import numpy as np
 
 from tclearn.fl.data.dataset import Measurements, Rows
-from tclearn.fl.data.findings import Declaration, Finding
+from tclearn.fl.data.findings import STOP, Declaration, Finding
 from tclearn.fl.data.partition import SAMPLES_MIN
 
 VALUES_MIN: Final = 30
@@ -19,7 +19,8 @@ VALUES_MIN: Final = 30
 _HEAD_ROWS: Final = 1000
 """The rows that are tried first, because most columns repeat a value there."""
 _LONG_ID_MIN: Final = 10**6
-"""Distinct whole numbers from here on are ids or phone numbers, if all are about equally long."""
+"""Distinct whole numbers from here on may be ids or phone numbers, if all are about equally long.
+They may also be measurements, such as a brain's volume in cubic millimetres."""
 _STRAY_SHARE_MAX: Final = 0.02
 """The share of a column's varying rows that may differ from their site by mistake."""
 
@@ -27,12 +28,16 @@ _STRAY_SHARE_MAX: Final = 0.02
 def find_non_feature(
     name: str, column: Measurements, by_site: Mapping[str, Rows], *, has_numbers: bool
 ) -> Finding | None:
-    """Return the finding on a column that should be dropped, whatever the outcome."""
+    """Return the finding on a column that is, or may be, no feature, whatever the outcome."""
     present = column[~np.isnan(column)]
     if len(present) < min(VALUES_MIN, len(column) / 2):
         return report_non_feature(name, f"only {len(present)} of {len(column)} rows have a value")
-    if has_numbers and _numbers_rows(present):
-        return report_non_feature(name, "it seems to number the rows")
+    if has_numbers and _are_distinct_integers(present):
+        if _numbers_rows(present):
+            return report_non_feature(name, "it seems to number the rows")
+        if present.min() >= _LONG_ID_MIN and np.ptp(np.floor(np.log10(present))) <= 1:
+            text = "has another long number in each row: if it is an id, list it under"
+            return Finding(name, f"{text} data.columns.drop", STOP)
     if 1 < len(by_site) <= len(column) / SAMPLES_MIN and _describes_site(column, by_site):
         reason = "it describes the site, and would distort the predictions of an averaged model"
         return report_non_feature(name, reason)
@@ -45,16 +50,20 @@ def report_non_feature(name: str, reason: str) -> Finding:
     return Finding(name, text, Declaration("columns.drop", reason))
 
 
+def _are_distinct_integers(numbers: Measurements) -> bool:
+    """Whether all numbers are whole, and none is repeated."""
+    return all(
+        not (part % 1).any() and len(np.unique(part)) == len(part)
+        for part in (numbers[:_HEAD_ROWS], numbers)
+    )
+
+
 def _numbers_rows(numbers: Measurements) -> bool:
-    """Whether distinct whole numbers are in order, mostly consecutive, or all long."""
-    head = numbers[:_HEAD_ROWS]
-    if (head % 1).any() or len(np.unique(head)) < len(head) or (numbers % 1).any():
-        return False
-    steps, sorted_steps = np.diff(numbers), np.diff(np.sort(numbers))
+    """Whether distinct whole numbers are in order, or mostly consecutive."""
+    steps = np.diff(numbers)
     is_ordered = (steps > 0).all() or (steps < 0).all()
-    are_long = numbers.min() >= _LONG_ID_MIN and np.ptp(np.floor(np.log10(numbers))) <= 1
     # Distinct measurements lie far apart; a counter has gaps only where rows were removed.
-    return bool(sorted_steps.all() and (is_ordered or are_long or np.median(sorted_steps) == 1))
+    return bool(is_ordered or np.median(np.diff(np.sort(numbers))) == 1)
 
 
 def _describes_site(column: Measurements, by_site: Mapping[str, Rows]) -> bool:
