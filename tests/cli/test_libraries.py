@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.cli.doctor import PARTS, _packages
+from tclearn.cli.doctor import PARTS, _packages, examine
 from tclearn.cli.libraries import MODULES, explain_import_failure, find_import_failures
 from tests.support.places import ROOT
 from tests.support.program import environment, one_object, tclearn
@@ -94,3 +94,9 @@ def test_doctor_knows_every_optional_part_and_how_to_get_it(
     assert shown.returncode == 2
     for packages in ("ortools python-sat", "distributed", "chardet cryptography "):
         assert f"{sys.executable} -m pip install {packages}" in shown.stdout
+
+
+def test_doctor_finds_a_python_without_zstd(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "compression.zstd", None)
+    output = examine(load=False)
+    assert (output.status, list(output.data["broken"])) == (2, ["compression.zstd"])
