@@ -94,7 +94,7 @@ def test_every_command_that_trains_stops_before_it_writes(command, frame, keys, 
 def test_the_other_commands_that_train_stop_too(command):
     save(table(), "")
     status, _, said = called(command, "s.yaml")
-    assert (status, "data.patient" in said) == (2, True)
+    assert (status, "data.patient" in said, "s.yaml:" in said) == (2, True, True)
 
 
 SITE = ROWS % 3
@@ -160,7 +160,7 @@ def test_a_stored_run_without_an_answer_is_read_but_not_run_again(monkeypatch):
     assert called("run", "s.yaml", "--out", "out", "--resume")[0] == 0
     assert len(tclearn.load_run("out").model().predict("t.csv")) == COUNT
     status, _, said = called("run", "out/scenario.yaml", "--out", "again")
-    assert (status, "data.patient" in said) == (2, True)
+    assert (status, "data.patient" in said, "s.yaml:" in said) == (2, True, True)
 
 
 def test_each_row_splits_as_no_answer_did_and_keeps_duplicates_together():
