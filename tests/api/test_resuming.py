@@ -9,6 +9,7 @@ import pandas as pd
 import pytest
 
 import tclearn
+from tclearn.simulation.runs.writing import resuming
 from tests.support.interruption import read_files
 from tests.support.program import called
 
@@ -121,8 +122,11 @@ def test_another_seed_or_frame_is_refused_and_leaves_no_file():
     interrupt(**arguments)
     before = list_files()
     for change in {"seed": 9}, {"data": draw_frame(2)}:
-        with pytest.raises(tclearn.StoreError):
+        with pytest.raises(tclearn.StoreError, match="out="):
             tclearn.run(**arguments | change, resume=True)
+    with pytest.raises(tclearn.ScenarioError):
+        tclearn.run(**arguments | {"out": "new/er/out"}, settings={"rounds": 0}, resume=True)
+    assert not Path("new").exists()
     for change in {"seed": 9}, {"settings": {"rounds": 9}}, {"out": "b"}, {"data": draw_frame()}:
         with pytest.raises(tclearn.ScenarioError):
             tclearn.run("out", **change, resume=True)
@@ -132,20 +136,54 @@ def test_another_seed_or_frame_is_refused_and_leaves_no_file():
             tclearn.run(unsupported, resume=True)
     assert list_files() == before
 
+    Path("out.csv").unlink()
+    with pytest.raises(tclearn.StoreError) as raised:
+        tclearn.run("out", resume=True)
+    assert "--data" not in str(raised.value)
+
 
 @pytest.mark.parametrize("settings", [{"scenario": "other"}, ["scenario=other"]])
-def test_without_out_the_newest_run_of_the_scenario_continues(settings):
+def test_without_out_only_a_single_unfinished_run_continues(settings):
     file = write("small.yaml", str(SCENARIO))
+    arguments = {"scenario": file, "settings": settings}
     with pytest.raises(tclearn.StoreError):
-        tclearn.run(file, settings=settings, resume=True)
+        tclearn.run(**arguments, resume=True)
     assert not Path("runs").exists()
-    for seed in 1, 1, 2:
-        interrupt(scenario=file, settings=settings, seed=seed)
-    resumed = tclearn.run(file, settings=settings, seed=1, resume=True)
-    assert (resumed.path, resumed.status) == (Path("runs/other-2"), "finished")
-    assert called("run", file, "--set", "scenario=other", "--seed", "2", "--resume")[0] == 0
-    statuses = [tclearn.load_run(f"runs/other{suffix}").status for suffix in ("", "-3")]
-    assert statuses == ["interrupted", "finished"]
+
+    interrupt(**arguments)
+    for number in 4, 7:  # the numbers have gaps
+        shutil.copytree("runs/other", f"runs/other-{number}")
+    Path("runs/other-9").mkdir()
+    write("runs/other-9/run.json", "")
+    tclearn.run("runs/other-7", resume=True)
+    before = list_files()
+    with pytest.raises(tclearn.StoreError, match=r"runs.other\S*, \S*runs.other-4"):
+        tclearn.run(**arguments, resume=True)
+    assert list_files() == before
+
+    Path("runs/other-4").rename("aside")
+    assert tclearn.run(**arguments, resume=True).path == Path("runs/other")
+    Path("aside").rename("runs/other-4")
+    assert called("run", file, "--set", "scenario=other", "--resume")[0] == 0
+    assert tclearn.load_run("runs/other-4").status == "finished"
+
+
+@pytest.mark.parametrize("name", ["quikstart", "mine.yaml"])
+def test_an_unknown_scenario_is_not_taken_for_a_run(name):
+    assert called("run", name, "--seed", "1", "--resume") == called("run", name, "--seed", "1")
+
+
+def test_a_run_of_other_source_code_that_has_ended_is_only_opened(monkeypatch, capfd):
+    arguments = with_code({"combination.rules": [RULE], "rounds": 1})
+    whole = tclearn.run(**arguments, out="out")
+    Path("out.anchor.json").unlink()
+    monkeypatch.setattr(resuming, "is_made_here", lambda _: False)
+    before = list_files()
+    for call in {"scenario": "out"}, {**arguments, "out": "out"}:
+        capfd.readouterr()
+        assert read_results(tclearn.run(**call, resume=True)) == read_results(whole)
+        assert "were not compared" in capfd.readouterr().err
+    assert list_files() == before
 
 
 def test_python_warns_of_disjoint_quorums_and_records_the_same_command(capfd):

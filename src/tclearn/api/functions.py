@@ -44,8 +44,8 @@ def run(
         workers: The number of worker processes, which does not affect the results. By default,
             a large model uses one per CPU, and a small one trains in this process.
         resume: Continue the run in `out`, or start it there if there is none. Without `out`,
-            continue the newest run of this scenario in ``runs``, or the run whose directory is
-            given as `scenario`. A run that has ended is returned as it is.
+            continue the only unfinished one in ``runs/NAME`` or its numbered directories, or the
+            run whose directory is given as `scenario`. A run that has ended is only opened.
         on_result: A function that gets each block's row of `rounds`, as a dictionary, when the
             block is decided; a resumed run decides its stored blocks again. If it raises an
             exception, the run stops as after Ctrl-C, and then raises that exception.

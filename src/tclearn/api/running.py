@@ -25,7 +25,13 @@ from tclearn.osutil.portable_names import default_path
 from tclearn.osutil.signals import stop_on_signal, write_stderr
 from tclearn.simulation.runs import RUNS_FOLDER
 from tclearn.simulation.runs.reading.results import RunResult
-from tclearn.simulation.runs.writing.starting import Frontend, names_run, resume_run, start_run
+from tclearn.simulation.runs.writing.starting import (
+    Frontend,
+    find_unfinished_run,
+    names_run,
+    resume_run,
+    start_run,
+)
 
 from .listener import Listener, OnResult
 
@@ -89,6 +95,8 @@ def run_from_source(
             result = resume_run(Path(str(source)), frontend)
         else:
             default = default_path(RUNS_FOLDER, _read_name(source, "scenario", settings))
+            if resume and out is None:  # now, because a frame is saved next to it
+                out = find_unfinished_run(default)
             with (
                 _choose_folder(out, default, resume=resume, has_frame=data is not None) as folder,
                 _discarding_unused_frame(folder, data),
@@ -99,7 +107,7 @@ def run_from_source(
                 document, overrides = _read_scenario(source, settings, data, roles, folder)
                 result = start_run(
                     document,
-                    out if resume else folder,
+                    folder,
                     frontend,
                     name=str(source) if data is None and is_named(source) else None,
                     settings=overrides,
@@ -338,25 +346,32 @@ def _advise_resuming(function: str, folder: Path) -> str:
 def _choose_folder(
     out: Path | None, default: Path, *, resume: bool, has_frame: bool = False
 ) -> Iterator[Path]:
-    """Yield the output folder. A new one is created, so no other call uses it, until left empty."""
-    if resume:
-        yield out or default
-        return
+    """Yield the output folder, and afterwards remove the new folders that are left empty.
+
+    Unless work is resumed, the folder is created at once, so that no other call uses it.
+    """
 
     def has_other_frame(path: Path) -> bool:
         return has_frame and os.path.lexists(f"{path}.csv")
 
-    if out is not None and out.is_dir() and not (_is_occupied(out) or has_other_frame(out)):
+    if (
+        not resume
+        and out is not None
+        and out.is_dir()
+        and not (_is_occupied(out) or has_other_frame(out))
+    ):
         yield out  # the caller has made it
         return
     wanted = out or default
-    new_parents = [parent for parent in wanted.parents if not os.path.lexists(parent)]
-    folder_path = ResultDirectory.next_free(wanted, has_other_frame).path
+    new_folders = [parent for parent in wanted.parents if not os.path.lexists(parent)]
+    if not resume:
+        wanted = ResultDirectory.next_free(wanted, has_other_frame).path
+        new_folders.insert(0, wanted)
     try:
-        yield folder_path
+        yield wanted
     finally:
         with suppress(OSError):  # it is not empty
-            for folder in (folder_path, *new_parents):
+            for folder in new_folders:
                 folder.rmdir()
 
 

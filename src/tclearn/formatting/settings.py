@@ -30,6 +30,11 @@ def format_settings(settings: Iterable[str]) -> str:
     return f"settings={[*settings]}" if is_advising_python() else format_options(settings)
 
 
+def name_option(name: str, value: str = "") -> str:
+    """Return a command's option, or the argument of that name; only Python needs a flag's value."""
+    return f"{name}={value or '…'}" if is_advising_python() else f"--{name}"
+
+
 def format_options(settings: Iterable[str]) -> str:
     """Return the options that make some settings, as a shell takes them."""
     return command_line(word for setting in settings for word in ("--set", setting))

@@ -3,7 +3,6 @@
 import shutil
 from collections.abc import Mapping
 from dataclasses import replace
-from itertools import takewhile
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,10 +11,11 @@ from pydantic import TypeAdapter, ValidationError
 from tclearn.config.errors import sanitise_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.user_code.plugin_dependencies import describe_dependencies
+from tclearn.formatting.settings import name_option
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.pinned_files import checkpoints_unchanged
 from tclearn.loading.scenario import read_plugin_sources
-from tclearn.osutil.directories import REMEDY, ResultDirectory, iter_numbered_paths
+from tclearn.osutil.directories import ResultDirectory, advise_other_directory, list_numbered_paths
 from tclearn.simulation.runs.reading.anchoring import ANCHOR_SUFFIX
 from tclearn.simulation.runs.stored.same_work import digest_weights, digest_work
 
@@ -56,12 +56,13 @@ class ThresholdDirectory(ResultDirectory):
         """Return the error for a directory that is not empty."""
         if self.has_begun():
             return StoreError(
-                f"{self.path} contains a threshold; continue it with --resume, or {REMEDY}"
+                f"{self.path} contains a threshold; continue it with "
+                f"{name_option('resume', 'True')}, or {advise_other_directory()}"
             )
         if (self.path / THRESHOLD_FILE).exists():
             return StoreError(
                 f"{self.path} contains a threshold of an earlier release, which cannot be "
-                f"continued; {REMEDY}"
+                f"continued; {advise_other_directory()}"
             )
         return super().occupied(entry)
 
@@ -82,7 +83,7 @@ class ThresholdDirectory(ResultDirectory):
                 what = f"another choice of --{key}"
             return StudyError(
                 f"{self.path} contains a threshold that was measured with {what}; it is kept; "
-                f"{REMEDY}"
+                f"{advise_other_directory()}"
             )
         return None
 
@@ -124,9 +125,8 @@ def find_resumable(
     Raises:
         StudyError: There are only other measurements, or none in the default folders.
     """
-    paths = [out] if out else list(takewhile(Path.exists, iter_numbered_paths(default)))
     refusals = []
-    for directory in map(ThresholdDirectory, reversed(paths)):
+    for directory in map(ThresholdDirectory, [out] if out else list_numbered_paths(default)):
         if directory.has_begun():
             refusal = directory.find_difference(record)
             if refusal is None:
@@ -135,5 +135,8 @@ def find_resumable(
     if refusals:
         raise refusals[0]
     if out is None:
-        raise StudyError(f"{default} contains no threshold to resume; omit --resume to start one")
+        raise StudyError(
+            f"{default} contains no threshold to resume; "
+            f"omit {name_option('resume', 'True')} to start one"
+        )
     return None

@@ -24,6 +24,15 @@ class IncomparableError(Exception):
         """The files of the run's folder that are not the committed ones."""
 
 
+class DataNotFoundError(IncomparableError):
+    """The data of a run are in none of the places where they are looked for."""
+
+    def __init__(self, files: str) -> None:
+        self.problem = f"the data were not found ({files})"
+        """The message without its advice."""
+        super().__init__(f"{self.problem}; give their path with --data")
+
+
 def check_scenario(scenario: Scenario, genesis: Genesis) -> None:
     """Check that a stored scenario, with the files that it names, is the one of a genesis.
 

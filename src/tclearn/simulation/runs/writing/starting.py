@@ -6,9 +6,8 @@ differ only in their `Frontend`.
 
 import os
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass
-from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
@@ -22,12 +21,13 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.providers.choice import choose
-from tclearn.formatting.shell import command_line
+from tclearn.formatting.settings import is_advising_python, name_option
+from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.data_review import review_data
-from tclearn.loading.scenario import announce_notes, scenario_from
-from tclearn.osutil.directories import iter_numbered_paths
+from tclearn.loading.scenario import announce_notes, has_plugins, scenario_from
+from tclearn.osutil.directories import advise_other_directory, list_numbered_paths
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.portable_names import default_path
 from tclearn.osutil.signals import write_stderr
@@ -35,8 +35,11 @@ from tclearn.osutil.unpacked import check_changeable, find_archive
 
 from ...coalition.costs import load_profile
 from ...engine.directory import RunDirectory
+from ...engine.findings import WHOLE
 from .. import RUNS_FOLDER
+from ..errors import ReportError
 from ..reading.results import RunResult, load_run
+from ..summary import read_summary_json
 from ..summary_text import repeat_command, strip_directories
 from . import running
 from .disjoint_quorums import warn_of_disjoint_quorums
@@ -84,14 +87,33 @@ def names_run(name: str, out: Path | None, *, has_changes: bool) -> bool:
         ScenarioError: It is a run, but there are `has_changes` to its scenario, or `out`.
     """
     path = Path(name)
-    is_scenario = is_shipped(name, SCENARIOS) or (path.is_file() and not find_archive(path))
-    is_run = os.path.lexists(path / SUMMARY_FILE) or (out is None and not is_scenario)
+    is_folder = out is None and path.is_dir() and not is_shipped(name, SCENARIOS)
+    is_run = is_folder or os.path.lexists(path / SUMMARY_FILE) or find_archive(path) is not None
     if is_run and (has_changes or out is not None):
+        others = "seed, settings, data or out" if is_advising_python() else "--seed, --set or --out"
         raise ScenarioError(
-            "resuming the directory of a run cannot be combined with a seed, settings or an output "
-            "directory; give the scenario instead, and the run as the output directory"
+            f"{name} is a run, so resuming it cannot be combined with {others}; give its scenario "
+            f"instead, and the run with {name_option('out')}"
         )
     return is_run
+
+
+def find_unfinished_run(default: Path) -> Path:
+    """Return the only unfinished run in a scenario's default directory and its numbered ones.
+
+    Raises:
+        StoreError: There is none, or there are several.
+    """
+    unfinished = []
+    for path in list_numbered_paths(default):
+        with suppress(ReportError):  # it is no run that could be resumed
+            if read_summary_json(path)["status"] not in WHOLE:
+                unfinished.append(path)
+    if len(unfinished) == 1:
+        return unfinished[0]
+    names = ", ".join(quote_word(str(path)) for path in reversed(unfinished))
+    problem = f"{names} are unfinished" if names else f"no run like {default} is unfinished"
+    raise StoreError(f"{problem}; give the directory with {name_option('out')}")
 
 
 def start_run(
@@ -112,7 +134,7 @@ def start_run(
         name: What a command calls the document; None if no command can give it.
         data: Replaces the scenario's data file.
         resume: Continue the run in `out`, or start it there if there is none. Without `out`,
-            continue the newest run of this scenario in `RUNS_FOLDER`.
+            it is the result of `find_unfinished_run`.
 
     Raises:
         ScenarioError: The scenario is invalid, or its data are not settled.
@@ -124,11 +146,13 @@ def start_run(
     words = [] if name is None else repeat_command(name, scenario, settings)
     repeat = command_line(words) or None
     if resume:
-        out, earlier = _find_run(out, scenario)
-        if earlier is not None:
+        from .resuming import find_earlier_run  # loads torch
+
+        out = out or find_unfinished_run(default_path(RUNS_FOLDER, scenario.name))
+        if find_earlier_run(out, scenario) is not None:
             if data is None and not scenario.data.folders:  # such as a frame that was saved anew
                 data = scenario.data.files.get("")
-            return RequestedRun(_continue(earlier, data, frontend), scenario, repeat)
+            return RequestedRun(resume_run(out, frontend, data), scenario, repeat)
 
     _check_ready(scenario, out)
     notes = announce_notes(document, scenario, write_stderr)
@@ -153,6 +177,8 @@ def start_run(
 def resume_run(directory: Path, frontend: Frontend, data: Path | None = None) -> RunResult:
     """Continue the run in a directory, whose data file may have moved to `data`.
 
+    A run that has ended is only opened, whichever release made it.
+
     Raises:
         ReportError: There is no such run.
         StoreError: The run is still running, or cannot be reproduced by this installation.
@@ -160,8 +186,9 @@ def resume_run(directory: Path, frontend: Frontend, data: Path | None = None) ->
     from .resuming import has_ended, is_made_here, open_resumable  # loads torch
 
     check_changeable(directory)
-    if has_ended(directory) and is_made_here(directory):
-        return running.conclude(_with_permission(load_run(directory)))
+    if has_ended(directory):
+        stored = _open_ended(directory)
+        return running.conclude(stored) if is_made_here(directory) else stored
     with (
         open_resumable(directory, data) as resumable,
         frontend.showing(resumable.inputs.scenario) as display,
@@ -184,33 +211,15 @@ def _check_ready(scenario: Scenario, out: Path | None) -> None:
     choose(Algorithm(scenario.signature))
 
 
-def _find_run(out: Path | None, scenario: Scenario) -> tuple[Path, RunResult | None]:
-    """Return the directory in which a scenario goes on, and its run unless that must start."""
-    from .resuming import find_earlier_run  # loads torch
-
-    if out is not None:
-        return out, find_earlier_run(out, scenario)
-    default = default_path(RUNS_FOLDER, scenario.name)
-    refusal = None
-    for path in reversed(list(takewhile(Path.exists, iter_numbered_paths(default)))):
-        if os.path.lexists(path / SUMMARY_FILE):
-            try:
-                return path, find_earlier_run(path, scenario)
-            except StoreError as error:
-                refusal = refusal or error
-    raise refusal or StoreError(f"{default} contains no run to resume; omit --resume to start one")
-
-
-def _continue(earlier: RunResult, data: Path | None, frontend: Frontend) -> RunResult:
-    from .resuming import has_ended, is_made_here  # loads torch
-
-    if has_ended(earlier.path) and not is_made_here(earlier.path):
-        return _with_permission(earlier)  # it is the result, although nothing may be added to it
-    return resume_run(earlier.path, frontend, data)
-
-
-def _with_permission(stored: RunResult) -> RunResult:
-    """Let a stored run use its custom code if this call may, as a new one does."""
+def _open_ended(directory: Path) -> RunResult:
+    """Open a run instead of computing it, and say so. It may use custom code, as a new one may."""
+    stored = load_run(directory)
+    write_stderr(f"{quote_word(str(directory))} had already ended, so nothing was computed")
+    if has_plugins(stored.scenario):  # their record is deleted with the kept work
+        write_stderr(
+            "the modules that its code imports from other folders, and the files that it reads, "
+            f"were not compared; if one has changed, {advise_other_directory()}"
+        )
     return RunResult(
-        stored.path, stored.summary, stored.facts, stored.scenario, allow_code=code_is_allowed()
+        directory, stored.summary, stored.facts, stored.scenario, allow_code=code_is_allowed()
     )
