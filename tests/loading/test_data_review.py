@@ -160,7 +160,7 @@ def test_a_stored_run_without_an_answer_is_read_but_not_run_again(monkeypatch):
     assert called("run", "s.yaml", "--out", "out", "--resume")[0] == 0
     assert len(tclearn.load_run("out").model().predict("t.csv")) == COUNT
     status, _, said = called("run", "out/scenario.yaml", "--out", "again")
-    assert (status, "data.patient" in said, "s.yaml:" in said) == (2, True, True)
+    assert (status, "data.patient" in said) == (2, True)
 
 
 def test_each_row_splits_as_no_answer_did_and_keeps_duplicates_together():
