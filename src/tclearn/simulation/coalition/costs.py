@@ -101,9 +101,9 @@ class CostProfile:
             validate_ns=self.validate_ns + self.extra_ns(forward),
         )
 
-    def train_us(self, sample_count: int, epoch_count: int = 1) -> int:
+    def train_us(self, sample_count: int) -> int:
         """Simulated microseconds of a training."""
-        return max(1, self.train_ns * sample_count * epoch_count // 1000)
+        return max(1, self.train_ns * sample_count // 1000)
 
     def validate_us(self, sample_count: int) -> int:
         """Simulated microseconds of a validation."""

@@ -58,7 +58,7 @@ def check_rules(scenario: Scenario, state: ChainState, draft: Draft) -> str:
     if isinstance(candidate, ModelCandidate | CollectionCandidate):
         _check_authors(scenario, state, candidate)
     if isinstance(candidate, ModelCandidate):
-        _check_model(scenario, state, candidate)
+        _check_model(scenario, candidate)
     elif isinstance(candidate, MembershipNotice):
         _check_subject(candidate)
         _check_size(draft)
@@ -94,7 +94,7 @@ def _check_authors(
         raise Violation(Code.BAD_AUTHOR, "authors whose turn it is", names(uninvited))
 
 
-def _check_model(scenario: Scenario, state: ChainState, candidate: ModelCandidate) -> None:
+def _check_model(scenario: Scenario, candidate: ModelCandidate) -> None:
     # The chain counts the absent authors of a model by the scheme that it states.
     if candidate.scheme != scenario.training.scheme:
         raise Violation(Code.BAD_PROPOSAL, f"the scheme {scenario.training.scheme}", "another")
