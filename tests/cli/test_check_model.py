@@ -114,3 +114,22 @@ def test_a_module_with_frozen_layers_and_batch_normalisation_is_compared(tmp_pat
     assert check(model, replica) == 0
     for name in ("0.weight", "1.running_mean", "1.running_var", "2.weight"):
         assert check(certify(run, model, tmp_path / name, negated=[name]), replica) == 3
+
+
+def test_a_card_may_be_in_url_safe_base64(exported, tmp_path):
+    run, model = exported
+    envelope = json.loads(card_path(model).read_bytes())
+    signed = envelope["signatures"][0]
+    signed["sig"] = base64.urlsafe_b64encode(base64.b64decode(signed["sig"])).decode()
+    copy = model.copy_into(tmp_path)
+    card_path(copy).write_text(json.dumps(envelope))
+    assert check(copy, run.path / "ledger" / "hospital-1" / "00000000.seg") == 0
+
+
+def test_an_export_says_what_it_wrote(exported, tmp_path):
+    run, _ = exported
+    out = tmp_path / "x.safetensors"
+    said = json.loads(called("export-model", run.path, "--out", out, "--json")[1])
+    assert said["height"] > 0
+    card = json.loads((tmp_path / "x.safetensors.card.json").read_text())
+    assert card["payloadType"] == "application/vnd.in-toto+json"

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tclearn.demonstrations.unlearning.measuring import estimate_excess, measure_unlearning
-from tclearn.fl.privacy.membership_inference import attack_auc
+from tclearn.demonstrations.unlearning.membership_inference import attack_auc
 from tclearn.loading.scenario import load
 
 pytestmark = pytest.mark.slow

@@ -1,6 +1,5 @@
-"""``tclearn export-model`` and ``tclearn watermark``: what leaves a run is signed and traced."""
+"""``tclearn export-model --for`` and ``tclearn watermark``: what leaves a run is signed and traced."""
 
-import base64
 import json
 import shutil
 from pathlib import Path
@@ -12,7 +11,7 @@ from tclearn.demonstrations.watermarks.methods import ownership
 from tclearn.demonstrations.watermarks.methods.signs import ALPHA
 from tclearn.fl.models.model import initial_weights
 from tclearn.fl.models.model_files import from_bytes, read_model_spec, to_bytes
-from tests.support.program import called, one_object
+from tests.support.program import called
 from tests.support.recorded import recorded
 
 pytestmark = pytest.mark.slow
@@ -114,16 +113,6 @@ def test_a_key_that_another_command_is_still_writing_is_awaited(tmp_path, monkey
     assert read_key(tmp_path / "key", make=True).hex() == "ab" * 32
 
 
-def test_a_card_may_be_in_url_safe_base64(own: Path) -> None:
-    (card,) = (each for each in own.glob("model.*") if each.suffix != ".safetensors")
-    envelope = json.loads(card.read_bytes())
-    signed = envelope["signatures"][0]
-    signed["sig"] = base64.urlsafe_b64encode(base64.b64decode(signed["sig"])).decode()
-    card.write_text(json.dumps(envelope))
-    genesis = own / "run" / "ledger" / "hospital-1" / "00000000.seg"
-    assert called("check-model", own / "model.safetensors", "--genesis", genesis)[0] == 0
-
-
 def test_a_changed_model_is_not_loaded(own: Path) -> None:
     model = own / "model.safetensors"
     content = bytearray(model.read_bytes())
@@ -208,11 +197,3 @@ def test_faulty_words_are_answered_by_a_sentence(own: Path) -> None:
         status, out, err = called(*words)
         assert (status, out) == (2, "")
         assert sentence in err
-
-
-def test_an_export_says_what_it_wrote(place: Path, tmp_path: Path) -> None:
-    out = tmp_path / "x.safetensors"
-    said = one_object(called("export-model", place / "run", "--out", out, "--json")[1])
-    assert said["height"] > 0
-    card = json.loads((tmp_path / "x.safetensors.card.json").read_text())
-    assert card["payloadType"] == "application/vnd.in-toto+json"

@@ -19,12 +19,13 @@ from tclearn.config.schema.notices import Unlearn
 from tclearn.fl.data import Samples
 from tclearn.fl.data.timeline import NEVER, RecordSet, Timeline
 from tclearn.fl.models.model_files import from_bytes
-from tclearn.fl.privacy.membership_inference import attack_auc, patient_losses
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.learning.records.committed_data import CommittedData
 from tclearn.studies.estimation.sides import compare
 from tclearn.studies.execution.replication import learn_or_simulate
 from tclearn.studies.statistics import mean_interval, t_quantile
+
+from .membership_inference import attack_auc, patient_losses
 
 CONFIDENCE: Final = 0.95
 POWER: Final = 0.8

@@ -3,11 +3,11 @@
 import numpy as np
 from torch.nn.functional import cross_entropy
 
-from ..data import Samples
-from ..data.dataset import Measurements
-from ..models.model import ModelSpec, Weights, as_tensors, scores
-from ..tasks.ranking import auroc
-from .dp import number_patients
+from tclearn.fl.data import Samples
+from tclearn.fl.data.dataset import Measurements
+from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, scores
+from tclearn.fl.privacy.dp import number_patients
+from tclearn.fl.tasks.ranking import auroc
 
 
 def patient_losses(spec: ModelSpec, weights: Weights, samples: Samples) -> Measurements:
