@@ -1,6 +1,7 @@
 """Writes the settings that a message advises, as its reader would type them: in a shell or Python.
 
-Text that a result stores must not depend on who asked for it, and always uses `format_options`.
+Text that a result stores must not depend on who asked for it, so it uses `format_options`, or is
+made within `advising_shell`.
 """
 
 from collections.abc import Iterable, Iterator
@@ -20,6 +21,13 @@ def advising_python() -> Iterator[None]:
         yield
 
 
+@contextmanager
+def advising_shell() -> Iterator[None]:
+    """Word the advice within the block for a command, whoever has called."""
+    with _IS_PYTHON.set(False):
+        yield
+
+
 def is_advising_python() -> bool:
     """Whether the work in hand was started from Python."""
     return _IS_PYTHON.get()
@@ -33,6 +41,11 @@ def format_settings(settings: Iterable[str]) -> str:
 def name_option(name: str, value: str = "") -> str:
     """Return a command's option, or the argument of that name; only Python needs a flag's value."""
     return f"{name}={value or '…'}" if is_advising_python() else f"--{name}"
+
+
+def cite_setting(setting: str) -> str:
+    """Return what a message calls a setting that its reader has given."""
+    return f"the setting {setting}" if is_advising_python() else f"--set {setting}"
 
 
 def format_options(settings: Iterable[str]) -> str:

@@ -6,6 +6,7 @@ from copy import deepcopy
 from typing import Any, Final, NamedTuple
 from warnings import warn
 
+from tclearn.formatting.settings import cite_setting, is_advising_python
 from tclearn.text import normalise_text
 
 from ..errors import DroppedSettingWarning, ScenarioError, sanitise_input
@@ -76,11 +77,12 @@ def read_overrides(
         ScenarioError: A setting is malformed; the message shows the `example`.
     """
     if len(settings) > OVERRIDES_MAX:
-        raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(settings)}")
+        name = "settings" if is_advising_python() else "--set"
+        raise ScenarioError(f"{name}: expected at most {OVERRIDES_MAX}, found {len(settings)}")
     for setting in settings:
         key, equals, text = split_setting(qualify(setting))
         key, text = normalise_text(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
-        typed = f"--set {sanitise_input(without_ids(setting))}"
+        typed = cite_setting(sanitise_input(without_ids(setting)))
         if not (key and equals):
             raise ScenarioError(f"{typed}: expected a path and a value, such as {example}")
         value = read_yaml(text, lambda _, typed=typed: typed, {}, (key,))  # type: ignore[misc]  # a default binds it now

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.errors import FlError
 from tclearn.formatting.humanize import join_names
+from tclearn.formatting.settings import advising_shell
 from tclearn.osutil.engines.engine import find_unsuitable
 
 from ..running import StudyInterruptedError
@@ -21,7 +22,8 @@ class Misfits:
     def optional_step(self, step: str) -> Iterator[None]:
         """Wrap an optional step; if the scenario or its data are unsuitable, note why and go on."""
         try:
-            yield
+            with advising_shell():  # the result stores the reason
+                yield
         except StudyInterruptedError:
             raise
         except (ScenarioError, FlError) as error:
