@@ -20,6 +20,7 @@ import torch
 
 from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.data import Cohort, Dataset, Iid, breast_cancer
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.evaluation.wilson import wilson_limits
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights
 from tclearn.fl.models.model_files import to_bytes
@@ -28,7 +29,7 @@ from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import apply, difference
 from tclearn.fl.validation.candidate import make_claim
-from tclearn.fl.validation.validate import AcceptanceThreshold, Reason, Thresholds, evaluate
+from tclearn.fl.validation.validate import AcceptanceThreshold, Reason, Thresholds
 from tests.support.one_call import split, validate
 
 HOSPITAL_COUNT = 5

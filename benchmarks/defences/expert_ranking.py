@@ -20,8 +20,8 @@ from numpy.typing import NDArray
 
 from tclearn.crypto.digest import Digest
 from tclearn.fl.data import Samples
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model_files import from_bytes
-from tclearn.fl.validation.validate import evaluate
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import OpinionNotice

@@ -21,8 +21,8 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commitment, encode_payload
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model_files import from_bytes
-from tclearn.fl.validation.validate import evaluate
 from tclearn.ledger.format.norm import derive_proof_params
 from tclearn.ledger.poisoner_search import Roster, Search, search_after
 from tclearn.loading.scenario import parse

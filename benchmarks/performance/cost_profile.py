@@ -38,6 +38,7 @@ from tclearn.crypto.masking.masks import own_mask
 from tclearn.crypto.norm_proof import Context, commit, parameters, prove
 from tclearn.crypto.norm_proof import verify as check
 from tclearn.fl.data import Iid, breast_cancer
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.cnn import convolutions
 from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.models.model_files import to_bytes
@@ -47,7 +48,7 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validation.candidate import make_claim
-from tclearn.fl.validation.validate import AcceptanceThreshold, Thresholds, evaluate
+from tclearn.fl.validation.validate import AcceptanceThreshold, Thresholds
 from tclearn.simulation.coalition.costs import SIGNATURE_KEYS
 from tests.support.one_call import split, validate
 

@@ -26,11 +26,11 @@ from tclearn.demonstrations.watermarks.methods.images import Images, mark_images
 from tclearn.demonstrations.watermarks.methods.signs import ALPHA, Floats
 from tclearn.demonstrations.watermarks.methods.tables import mark_table, trace_table
 from tclearn.fl.data import Samples, breast_cancer
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validation.validate import evaluate
 from tclearn.reports.charts.chart import ChartAxis, Line, LineChart
 from tclearn.reports.charts.palette import SERIES
 from tclearn.reports.drawing import write_figures

@@ -28,11 +28,11 @@ from tclearn.demonstrations.watermarks.methods.ownership import (
 )
 from tclearn.demonstrations.watermarks.methods.signs import ALPHA, significant_matches
 from tclearn.fl.data import Iid, Samples, breast_cancer
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, parameter_count
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validation.validate import evaluate
 from tclearn.reports.charts.chart import ChartAxis, Line, LineChart
 from tclearn.reports.charts.palette import SERIES
 from tclearn.reports.drawing import write_figures

@@ -14,7 +14,7 @@ import torch
 from torch.nn.functional import normalize
 
 from ..data import Samples, concatenate_samples
-from ..evaluation.scoring import predict
+from ..evaluation.outputs import predict
 from ..models.model import ModelSpec, statistics_mask, unflatten
 from .collusion import AttackerKnowledge, compute_gradient
 from .just_kept import sample_records

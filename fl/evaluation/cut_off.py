@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from ..data import Samples
 from ..models.model import ModelSpec, Weights
 from ..tasks import CLASSIFICATION
-from .scoring import predict
+from .outputs import predict
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ import torch
 from tclearn.fl.data import Samples
 from tclearn.fl.data.dose_planning import dose_planning
 from tclearn.fl.errors import SpecError
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights, logits, unflatten
 from tclearn.fl.planning.baselines import USUAL_GY, usual_returns
 from tclearn.fl.planning.dosing import DOSES_GY, WEEKS, DosePlanning
@@ -19,7 +20,6 @@ from tclearn.fl.training.learning import learn
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.policy import improve_policies
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validation.validate import evaluate
 
 pin()
 SPEC = ModelSpec("mlp", 5, len(DOSES_GY), (8,), task=DOSING)

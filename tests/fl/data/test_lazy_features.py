@@ -13,7 +13,8 @@ from tclearn.fl.data.lazy_features import LazyFeatures
 from tclearn.fl.data.mapped import gather
 from tclearn.fl.data.scanners import scanners
 from tclearn.fl.errors import DataError
-from tclearn.fl.evaluation.scoring import evaluate, predict
+from tclearn.fl.evaluation.outputs import predict
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.learning import learn
 from tclearn.fl.training.numerics import pin

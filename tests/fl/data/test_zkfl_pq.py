@@ -7,11 +7,11 @@ import pytest
 import torch
 
 from tclearn.fl.data import Samples, zkfl_pq
+from tclearn.fl.evaluation.scoring import evaluate, loss
 from tclearn.fl.models.model import ModelSpec, initial_weights, unflatten
 from tclearn.fl.training.kernel import stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validation.validate import evaluate, loss
 
 pin()
 

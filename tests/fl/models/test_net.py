@@ -8,6 +8,7 @@ from torch import nn
 from tclearn.fl.data import BySite, Preparation
 from tclearn.fl.data.scanners import SCANNERS, scanners
 from tclearn.fl.errors import SpecError
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.cnn import convolutions
 from tclearn.fl.models.model import (
     ModelSpec,
@@ -25,7 +26,6 @@ from tclearn.fl.models.onnx import to_onnx
 from tclearn.fl.training.learning import learn
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validation.validate import evaluate
 from tests.support.learning import samples
 from tests.support.lesions import lesion_odds
 from tests.support.one_call import split

@@ -6,11 +6,11 @@ import torch
 
 from tclearn.fl.data import Iid, Samples, breast_cancer
 from tclearn.fl.errors import DataError, SpecError
+from tclearn.fl.evaluation.scoring import evaluate, loss
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validation.validate import evaluate, loss
 from tests.support.one_call import split
 
 pin()

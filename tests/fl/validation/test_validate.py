@@ -15,6 +15,7 @@ from tclearn.crypto.errors import TensorFileError
 from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.data import Dirichlet, Iid, Partition, Samples, breast_cancer
 from tclearn.fl.errors import DataError, SpecError
+from tclearn.fl.evaluation.scoring import Score, evaluate, loss
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, unflatten
 from tclearn.fl.models.model_files import to_bytes
 from tclearn.fl.training.kernel import train
@@ -26,11 +27,8 @@ from tclearn.fl.validation.validate import (
     AcceptanceThreshold,
     Check,
     Reason,
-    Score,
     Thresholds,
     Validation,
-    evaluate,
-    loss,
 )
 from tests.support.one_call import split, validate
 

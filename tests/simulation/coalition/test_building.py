@@ -6,11 +6,12 @@ import pytest
 import torch
 
 from tclearn.fl.attacks.collusion import STEPS, adaptive_attack
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import unflatten
 from tclearn.fl.models.model_files import to_bytes
 from tclearn.fl.round import Combination
 from tclearn.fl.update import Delta, delta_to_bytes, update_digest_from_bytes
-from tclearn.fl.validation.validate import BOTH_CHECKS, Thresholds, evaluate
+from tclearn.fl.validation.validate import BOTH_CHECKS, Thresholds
 from tclearn.ledger import chain
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import core_hash

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from tclearn.fl.errors import DataError
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model_files import from_bytes
-from tclearn.fl.validation.validate import evaluate
 from tclearn.loading.answers import read_answers
 from tclearn.simulation.coalition.wire.messages import ReviewSums
 from tclearn.simulation.runs.reading.history import rated_models

@@ -8,8 +8,8 @@ import pytest
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.data.review_sums import PATIENTS_MIN
 from tclearn.fl.data.timeline import NEVER
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model_files import from_bytes
-from tclearn.fl.validation.validate import evaluate
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.notice import OpinionNotice, QualityNotice
 from tclearn.ledger.storage.blobs import BlobStore

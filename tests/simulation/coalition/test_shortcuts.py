@@ -9,9 +9,10 @@ import torch
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model_files import from_bytes, to_bytes
 from tclearn.fl.validation.candidate import make_claim
-from tclearn.fl.validation.validate import Reason, ScoredCandidate, evaluate, measure
+from tclearn.fl.validation.validate import Reason, ScoredCandidate, measure
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import core_bytes
 from tclearn.ledger.format.norm import check_total

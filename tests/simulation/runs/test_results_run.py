@@ -12,8 +12,8 @@ import pytest
 
 from tclearn import load_run
 from tclearn.config.errors import ScenarioError
+from tclearn.fl.evaluation.scoring import loss
 from tclearn.fl.models.model_files import from_bytes
-from tclearn.fl.validation.validate import loss
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.blobs import BlobStore

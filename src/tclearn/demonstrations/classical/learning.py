@@ -12,11 +12,11 @@ import numpy as np
 
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.data import Samples
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.models.model_files import to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
-from tclearn.fl.validation.validate import evaluate
 
 from ..screening.people import ScreeningCohort
 from ..screening.years import TRAINING

@@ -8,10 +8,10 @@ import numpy as np
 import torch
 
 from tclearn.config.rng import stream
+from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import flatten, unflatten
 from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.training.learning import learn
-from tclearn.fl.validation.validate import evaluate
 from tclearn.simulation.coalition.bootstrap import Coalition
 
 from .published_crypto import (
