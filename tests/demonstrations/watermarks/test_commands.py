@@ -1,4 +1,4 @@
-"""``tclearn export-model --for`` and ``tclearn watermark``: what leaves a run is signed and traced."""
+"""``tclearn export-model --for`` and ``tclearn watermark``: marked models are traced."""
 
 import json
 import shutil
