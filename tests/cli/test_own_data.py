@@ -19,6 +19,7 @@ from tclearn.ledger.format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
 from tclearn.simulation.runs.reading.chain import open_chain
 from tclearn.simulation.runs.stored.walk import walk
 from tests.support.program import called
+from tests.support.thresholds import shorten_halts, shorten_search
 
 pytestmark = pytest.mark.slow
 
@@ -212,7 +213,9 @@ def test_a_study_is_private_and_repeats_and_its_replications_stay_safe(folder):
     check_is_safe(folder / "shown.yaml", folder / "shown")
 
 
-def test_a_threshold_is_private_and_its_runs_and_breaks_are_safe(folder):
+def test_a_threshold_is_private_and_its_runs_and_breaks_are_safe(folder, monkeypatch):
+    shorten_search(monkeypatch)
+    shorten_halts(monkeypatch)
     result = api.threshold(describe(folder, rounds=1), folder / "threshold", seeds=1, workers=1)
     assert is_private(result.path)
     assert result.fork_run.forked

@@ -21,10 +21,18 @@ PRELOADED = [
     __name__,
     "tclearn.simulation.runs.writing.worker_choice",
     "tclearn.simulation.coalition.run",
-    "tclearn.simulation.coalition.fl_only",
-    "tclearn.studies.execution.cell",
+    "tclearn.simulation.coalition.exact_learning",
+    "tclearn.studies.execution.outcomes",
+    "tclearn.studies.execution.watching",
+    "tclearn.studies.threshold.attack_runs",
     "tclearn.analysis.exploration.searches",
+    "tclearn.crypto.keys.providers.openssl",
+    "tclearn.crypto.keys.providers.sodium",
+    "dp_accounting",
+    "networkx",
+    "scipy.optimize",
 ]
+"""What most workers would import. Arrow and pandas are left out, because they start threads."""
 
 
 class _Process(context.ForkServerProcess):
