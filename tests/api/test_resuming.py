@@ -146,7 +146,7 @@ def test_another_seed_or_frame_is_refused_and_leaves_no_file():
 def test_without_out_only_a_single_unfinished_run_continues(settings):
     file = write("small.yaml", str(SCENARIO))
     arguments = {"scenario": file, "settings": settings}
-    with pytest.raises(tclearn.StoreError):
+    with pytest.raises(tclearn.StoreError, match="resume=True"):
         tclearn.run(**arguments, resume=True)
     assert not Path("runs").exists()
 
@@ -163,9 +163,14 @@ def test_without_out_only_a_single_unfinished_run_continues(settings):
 
     Path("runs/other-4").rename("aside")
     assert tclearn.run(**arguments, resume=True).path == Path("runs/other")
-    Path("aside").rename("runs/other-4")
+    Path("aside").rename("runs/other-2027")  # perhaps a backup
+    before = list_files()
+    with pytest.raises(tclearn.StoreError, match="other-2027"):
+        tclearn.run(**arguments, resume=True)
+    assert list_files() == before
+    Path("runs/other-2027").rename("runs/other-2")
     assert called("run", file, "--set", "scenario=other", "--resume")[0] == 0
-    assert tclearn.load_run("runs/other-4").status == "finished"
+    assert tclearn.load_run("runs/other-2").status == "finished"
 
 
 @pytest.mark.parametrize("name", ["quikstart", "mine.yaml"])

@@ -102,18 +102,22 @@ def find_unfinished_run(default: Path) -> Path:
     """Return the only unfinished run in a scenario's default directory and its numbered ones.
 
     Raises:
-        StoreError: There is none, or there are several.
+        StoreError: There is none, there are several, or a user may have named the directory.
     """
     unfinished = []
-    for path in list_numbered_paths(default):
+    for path in (default, *sorted(default.parent.glob(f"{default.name}-[0-9]*"))):
         with suppress(ReportError):  # it is no run that could be resumed
             if read_summary_json(path)["status"] not in WHOLE:
                 unfinished.append(path)
-    if len(unfinished) == 1:
-        return unfinished[0]
-    names = ", ".join(quote_word(str(path)) for path in reversed(unfinished))
-    problem = f"{names} are unfinished" if names else f"no run like {default} is unfinished"
-    raise StoreError(f"{problem}; give the directory with {name_option('out')}")
+    if not unfinished:
+        raise StoreError(
+            f"no run like {default} is unfinished; omit {name_option('resume', 'True')} to start "
+            f"one, or give its directory with {name_option('out')}"
+        )
+    if len(unfinished) > 1 or unfinished[0] not in list_numbered_paths(default):
+        names = ", ".join(quote_word(str(path)) for path in unfinished)
+        raise StoreError(f"give the run to resume with {name_option('out')}; unfinished: {names}")
+    return unfinished[0]
 
 
 def start_run(
