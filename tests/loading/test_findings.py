@@ -217,6 +217,12 @@ def test_what_may_be_a_real_feature_is_a_stop_and_never_left_out(outcome, values
     assert_read_as_it_is("data.confirmed=x")
 
 
+@pytest.mark.parametrize("outcome", [ILL, NOISE], ids=["classes", "numbers"])
+def test_confirming_long_numbers_hides_no_leak(outcome):
+    save(outcome=outcome, x=(5_000_000 + 900_000 * outcome).round() + EVERY * (outcome is ILL) * 7)
+    assert generate("data.confirmed=x").columns.drop == ("x",)
+
+
 def test_a_leak_that_is_the_only_feature_is_a_stop():
     save(marker=ILL)
     assert list_stops() == ["marker"]

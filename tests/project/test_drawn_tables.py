@@ -26,9 +26,11 @@ PAST_FAILURES = {
     "useful categories and few cases": 1012,
     "flags of fewer than five patients": 2039,
 }
-KNOWN_FAILURES = {2001, 2008, 2024, 2033, 2040, 2053, 2055, 2070, 2095, 2096}
-"""`data check` asks about a very strong flag in 2040 and 2055. For the others, separate runs point
-to a penalty that is too strong or too weak, to `selection`, and to too few rounds."""
+KNOWN_FAILURES = {2001, 2008, 2024, 2033, 2053, 2070, 2095, 2096}
+"""Separate runs point to a penalty that is too strong or too weak, to `selection`, and to too few
+rounds."""
+STRONG_FLAGS = {2040: "flag_4", 2055: "flag_13"}
+"""Real features that `data check` asks about, because they could be cuts of the outcome."""
 
 
 @pytest.mark.parametrize("seed", PAST_FAILURES.values(), ids=PAST_FAILURES.keys())
@@ -43,7 +45,11 @@ def test_a_table_that_once_failed_needs_no_advice(tmp_path, seed):
 def test_no_further_drawn_table_fails(tmp_path_factory, batch):
     failures = {}
     for seed in batch.take(range(2001, 2101)):
-        verdict, figures = judge(draw_table(seed), tmp_path_factory.mktemp("table"))
+        table = draw_table(seed)
+        if seed in STRONG_FLAGS:
+            confirmation = f"data.confirmed={STRONG_FLAGS[seed]}"
+            table = table._replace(settings=[*table.settings, confirmation])
+        verdict, figures = judge(table, tmp_path_factory.mktemp("table"))
         if verdict == "failed":
             failures[seed] = figures
     assert failures.keys() <= KNOWN_FAILURES, failures

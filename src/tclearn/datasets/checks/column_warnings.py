@@ -126,8 +126,9 @@ def _examine_features(
         column = dataset.measurements[:, index].astype(np.float64) / dataset.pixel_max
         texts = dataset.categories.get(index)
         if finding := find_non_feature(name, column, by_site, has_numbers=texts is None):
-            yield finding  # that also explains why it differs between sites
-            continue
+            yield finding
+            if finding.effect != STOP:  # it is dropped, whatever else is odd about it
+                continue
         if texts is None:
             yield from _examine_numbers(name, column, by_site, shifts, dataset.rules.get(index))
         else:
