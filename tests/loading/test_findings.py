@@ -10,9 +10,10 @@ import pytest
 
 import tclearn
 from tclearn.datasets.tables import columns as column_reader
-from tclearn.fl.data.findings import STOP
+from tclearn.fl.data.findings import STOP, Finding
 from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
+from tclearn.loading.data_review import format_confirmation
 from tclearn.loading.scenario import parse
 from tests.support.program import called
 from tests.support.roles import ROLES, check_with_roles, list_remarks
@@ -220,7 +221,9 @@ def test_what_may_be_a_real_feature_is_a_stop_and_never_left_out(outcome, values
 @pytest.mark.parametrize("outcome", [ILL, NOISE], ids=["classes", "numbers"])
 def test_confirming_long_numbers_hides_no_leak(outcome):
     save(outcome=outcome, x=(5_000_000 + 900_000 * outcome).round() + EVERY * (outcome is ILL) * 7)
-    assert generate("data.confirmed=x").columns.drop == ("x",)
+    data = generate("data.confirmed=x")
+    assert data.columns.drop == ("x",)
+    assert format_confirmation(data, [Finding("x", "leaks")]) == ""  # a run would advise it again
 
 
 def test_a_leak_that_is_the_only_feature_is_a_stop():

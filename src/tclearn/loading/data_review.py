@@ -154,11 +154,11 @@ def list_answers(findings: Iterable[Finding]) -> Iterator[str]:
 
 
 def format_confirmation(data: DataSection, findings: Iterable[Finding]) -> str:
-    """Return the setting that confirms some findings too; empty if all are questions."""
+    """Return the setting that confirms some findings too; empty if it would change nothing."""
     names = [
         SITE_DIFFERENCES if finding.compares_sites else finding.name
         for finding in findings
         if not isinstance(finding.effect, Question)
     ]
     entries = json.dumps([*dict.fromkeys((*data.confirmed, *names))], ensure_ascii=False)
-    return format_settings([f"data.confirmed={entries}"]) if names else ""
+    return format_settings([f"data.confirmed={entries}"]) if {*names} - {*data.confirmed} else ""
