@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
-from itertools import batched
+from itertools import batched, islice
 from typing import Final, Protocol
 
 import numpy as np
@@ -103,10 +103,11 @@ def predict_ahead(
     """Yield `count` flattened models unchanged, while helpers compute the outputs of the next ones.
 
     `predict` then finds the outputs in the cache. A helper that takes a whole model is sent fewer
-    weights than one that takes a share of each, and waits for no other helper.
+    weights than one that takes a share of each, and waits for no other helper. The last models are
+    left to `predict` if they are fewer than the helpers, since it divides each among all of them.
     """
     helpers = _find_helpers(spec, samples, share_count=1)
-    if helpers is None or count < helpers.count or len(samples) > _count_share_rows(spec, samples):
+    if helpers is None or len(samples) > _count_share_rows(spec, samples):
         yield from models
         return
 
@@ -124,12 +125,14 @@ def predict_ahead(
         return finish
 
     begun: deque[Callable[[], torch.Tensor]] = deque()
-    for model in models:
+    remaining = iter(models)
+    for model in islice(remaining, count - count % helpers.count):
         begun.append(begin(model))
         if len(begun) > helpers.count + 1:  # the next model is on its way when a helper is free
             yield begun.popleft()()
     while begun:
         yield begun.popleft()()
+    yield from remaining
 
 
 def _name_outputs(spec: ModelSpec, weights: Weights, samples: Samples) -> Hashable:

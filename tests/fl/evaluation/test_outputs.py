@@ -118,7 +118,9 @@ def test_helpers_compute_every_batch_once_and_change_no_bit(spec, count, row_cou
     assert len(shares) >= min(count, len(alone))
 
 
-@pytest.mark.parametrize(("count", "sent_rows"), [(2, [300] * 5), (7, [65, 65, 65, 65, 40] * 5)])
+@pytest.mark.parametrize(
+    ("count", "sent_rows"), [(2, [300] * 4 + [130, 170]), (7, [65, 65, 65, 65, 40] * 5)]
+)
 def test_helpers_take_whole_models_if_there_are_enough_for_all(spec, count, sent_rows):
     base, samples = flatten(initial_weights(spec, 1)), draw(300)
     updates = torch.randn((4, len(base)), generator=torch.Generator().manual_seed(0)) / 100
