@@ -9,7 +9,9 @@ import pandas as pd
 import pytest
 
 import tclearn
+from tclearn.datasets.checks.column_warnings import examine_data
 from tclearn.datasets.tables import columns as column_reader
+from tclearn.datasets.tables.spec import TableSpec
 from tclearn.fl.data.findings import STOP, Finding
 from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
@@ -218,12 +220,42 @@ def test_what_may_be_a_real_feature_is_a_stop_and_never_left_out(outcome, values
     assert_read_as_it_is("data.confirmed=x")
 
 
-@pytest.mark.parametrize("outcome", [ILL, NOISE], ids=["classes", "numbers"])
-def test_confirming_long_numbers_hides_no_leak(outcome):
-    save(outcome=outcome, x=(5_000_000 + 900_000 * outcome).round() + EVERY * (outcome is ILL) * 7)
-    data = generate("data.confirmed=x")
-    assert data.columns.drop == ("x",)
-    assert format_confirmation(data, [Finding("x", "leaks")]) == ""  # a run would advise it again
+@pytest.mark.parametrize(
+    ("outcome", "values"),
+    [
+        (ILL, 5_000_000 + 900_000 * ILL + 7 * EVERY[::-1] % 4201),
+        (NOISE, (5_000_000 + 900_000 * NOISE).round()),
+        (np.sort(ILL), EVERY),
+        ((EVERY % 24 == 0) * 1, np.where(EVERY % 24 == 0, BMI, np.nan)),
+        (WEST * 1, WEST * 100 + (SITE == "north")),
+    ],
+    ids=["long numbers", "long copy of a target", "row number", "few values", "site constant"],
+)
+def test_a_column_that_may_be_no_feature_is_confirmed_only_with_its_leak_in_sight(outcome, values):
+    save(outcome=outcome, x=values)
+    dataset = check_with_roles("t.csv", ["data.site=site", "data.confirmed=x"]).dataset
+    spec = TableSpec(label="outcome")
+    (finding,) = [entry for entry in examine_data(dataset, spec, ()) if entry.name == "x"]
+    assert finding.effect.key == "columns.drop"
+    assert "outcome" in finding.text
+    assert "outcome" in finding.effect.reason
+
+
+@pytest.mark.parametrize("count", [0, 1, 2, 12])
+@pytest.mark.parametrize(
+    "task",
+    [(), ("task=regression", "data.targets=[time]"), SURVIVAL],
+    ids=["class", "number", "time"],
+)
+def test_a_nearly_empty_column_is_dropped_under_any_task(task, count):
+    outcomes = {"outcome": None, "time": DAYS, "event": ILL} if task else {}
+    save(x=np.where(count > EVERY, BMI, np.nan), **outcomes)
+    assert "x" in generate(*task).columns.drop
+
+
+def test_a_confirmation_that_is_there_is_not_advised_again():
+    save(x=BMI)
+    assert format_confirmation(generate("data.confirmed=x"), [Finding("x", "leaks")]) == ""
 
 
 def test_a_leak_that_is_the_only_feature_is_a_stop():

@@ -3,7 +3,7 @@
 A column can be read, but may mean something else. Each finding says what to declare then.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 from typing import Final
@@ -13,7 +13,7 @@ import numpy as np
 from tclearn.fl.columns.missing_values import as_number
 from tclearn.fl.columns.rules import ColumnRule
 from tclearn.fl.data.dataset import Dataset, Measurements, Rows
-from tclearn.fl.data.findings import REMARK, STOP, Finding
+from tclearn.fl.data.findings import REMARK, STOP, Declaration, Finding
 from tclearn.text import fold_text
 
 from ..cells.answers import NO, YES
@@ -125,17 +125,30 @@ def _examine_features(
     for index, name in enumerate(dataset.feature_names):
         column = dataset.measurements[:, index].astype(np.float64) / dataset.pixel_max
         texts = dataset.categories.get(index)
-        if finding := find_non_feature(name, column, by_site, has_numbers=texts is None):
-            yield finding
-            if finding.effect != STOP:  # it is dropped, whatever else is odd about it
+        leaks = [*find_leak(dataset, index, outcomes)]
+        if doubt := find_non_feature(name, column, by_site, has_numbers=texts is None):
+            doubt = _add_leaks(doubt, leaks)
+            yield doubt
+            if doubt.effect != STOP:  # it is dropped, whatever else is odd about it
                 continue
+            leaks.clear()
         if texts is None:
             yield from _examine_numbers(name, column, by_site, shifts, dataset.rules.get(index))
         else:
             yield from find_spellings(dataset, index, outcomes)
             counts = count_values(column, by_site, texts.__getitem__)
             yield from filter(None, [compare_codes(name, counts)])
-        yield from find_leak(dataset, index, outcomes)
+        yield from leaks
+
+
+def _add_leaks(doubt: Finding, leaks: Sequence[Finding]) -> Finding:
+    """Join a column's leaks to the doubt that it is a feature, because one entry confirms both."""
+    effects = [finding.effect for finding in (doubt, *leaks)]
+    effect = next((entry for entry in effects if isinstance(entry, Declaration)), STOP)
+    if leaks and effect is doubt.effect and isinstance(effect, Declaration):
+        effect = replace(effect, reason=f"{effect.reason}, and it may give the outcome away")
+    text = ". It also ".join(finding.text for finding in (doubt, *leaks))
+    return Finding(doubt.name, text, effect)
 
 
 def _examine_numbers(
