@@ -365,3 +365,14 @@ def test_help_shows_examples(tmp_path: Path) -> None:
     (tmp_path / "copy.yaml").write_text(shown.stdout)
     again = tclearn("show", "copy.yaml", "--resolved", cwd=tmp_path)
     assert again.stdout == shown.stdout
+
+
+def test_a_study_beyond_a_gap_is_named_and_no_older_one_is_revised(tmp_path):
+    (tmp_path / "x.yaml").write_text(RATES)
+    words = "study", "x.yaml", "--workers", "1", "--set"
+    tclearn(*words, "replications=2", cwd=tmp_path)
+    tclearn(*words, "replications=3", "--out", "studies/rates-3", cwd=tmp_path)
+    before = files(tmp_path / "studies/rates")
+    done = tclearn(*words, "replications=3", "--resume", cwd=tmp_path)
+    assert (done.returncode, "rates-3" in done.stderr) == (2, True)
+    assert files(tmp_path / "studies/rates") == before

@@ -1,10 +1,18 @@
-"""The numbered directories in which work may be resumed."""
+"""The numbered directories of results."""
 
-from tclearn.osutil.directories import list_numbered_paths
+import pytest
+
+from tclearn.ledger.errors import StoreError
+from tclearn.osutil.directories import check_no_gap_before, list_numbered_paths
 
 
-def test_a_dated_backup_is_not_among_the_numbered_directories(tmp_path):
-    for name in "dose", "dose-2", "dose-2027", "dose-20270108":
+def test_a_directory_beyond_a_gap_is_found_but_not_resumed(tmp_path):
+    for name in "a.b", "a.b-2", "a.b-2027", "a.b-20270108", "a.b-7-hospitals", "axb-3":
         (tmp_path / name).mkdir()
-    assert list_numbered_paths(tmp_path / "dose") == [tmp_path / "dose-2", tmp_path / "dose"]
+    default = tmp_path / "a.b"
+    copy, second, first = list_numbered_paths(default)
+    assert (copy.name, second.name, first) == ("a.b-2027", "a.b-2", default)
+    check_no_gap_before(second, default)
+    with pytest.raises(StoreError):
+        check_no_gap_before(copy, default)
     assert list_numbered_paths(tmp_path / "missing/a") == []

@@ -15,7 +15,12 @@ from tclearn.formatting.settings import name_option
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.pinned_files import checkpoints_unchanged
 from tclearn.loading.scenario import read_plugin_sources
-from tclearn.osutil.directories import ResultDirectory, advise_other_directory, list_numbered_paths
+from tclearn.osutil.directories import (
+    ResultDirectory,
+    advise_other_directory,
+    check_no_gap_before,
+    list_numbered_paths,
+)
 from tclearn.simulation.runs.reading.anchoring import ANCHOR_SUFFIX
 from tclearn.simulation.runs.stored.same_work import digest_weights, digest_work
 
@@ -130,6 +135,7 @@ def find_resumable(
         if directory.has_begun():
             refusal = directory.find_difference(record)
             if refusal is None:
+                check_no_gap_before(directory.path, out or default)
                 return directory
             refusals.append(refusal)
     if refusals:

@@ -27,7 +27,11 @@ from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.data_review import review_data
 from tclearn.loading.scenario import announce_notes, has_plugins, scenario_from
-from tclearn.osutil.directories import advise_other_directory, list_numbered_paths
+from tclearn.osutil.directories import (
+    advise_other_directory,
+    check_no_gap_before,
+    list_numbered_paths,
+)
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.portable_names import default_path
 from tclearn.osutil.signals import write_stderr
@@ -105,7 +109,7 @@ def find_unfinished_run(default: Path) -> Path:
         StoreError: There is none, there are several, or a user may have named the directory.
     """
     unfinished = []
-    for path in (default, *sorted(default.parent.glob(f"{default.name}-[0-9]*"))):
+    for path in reversed(list_numbered_paths(default)):
         with suppress(ReportError):  # it is no run that could be resumed
             if read_summary_json(path)["status"] not in WHOLE:
                 unfinished.append(path)
@@ -114,9 +118,10 @@ def find_unfinished_run(default: Path) -> Path:
             f"no run like {default} is unfinished; omit {name_option('resume', 'True')} to start "
             f"one, or give its directory with {name_option('out')}"
         )
-    if len(unfinished) > 1 or unfinished[0] not in list_numbered_paths(default):
+    if len(unfinished) > 1:
         names = ", ".join(quote_word(str(path)) for path in unfinished)
         raise StoreError(f"give the run to resume with {name_option('out')}; unfinished: {names}")
+    check_no_gap_before(unfinished[0], default)
     return unfinished[0]
 
 
