@@ -33,8 +33,9 @@ def outcomes(days, dead):
         "days_to_death": np.where(dead, days, ""),
         "days_to_last_follow_up": np.where(dead, "", days),
     }
-    # The sites take turns. With their period, one site would seem to code the grades differently.
+    # The sites take turns. With their period, one site would seem to use other codes.
     grades = event * np.where(np.arange(len(days)) % 7, 2, 1)
+    causes = np.choose(grades, [2, 3, 1])
     findings = {"edema": np.where(dead, "1", ""), "effusion": by_cause(days > 400, 1, -1, 0)}
 
     def survival(time, event, *settings):
@@ -48,7 +49,7 @@ def outcomes(days, dead):
         ({"outcome": np.where(dead, "yes", "no")}, ["data.label=outcome"]),
         ({"grade": grades}, ["data.label=grade"]),
         ({"time": days, "status": event + 1}, survival("time", "status", "event=2")),
-        ({"time": days, "status": by_cause(dead, 1, 3, 2)}, survival("time", "status", "event=1")),
+        ({"time": days, "status": causes}, survival("time", "status", "event=1")),
         ({"days": days, "censored": ~dead}, survival("days", "censored", "event='False'")),
         (
             {"rtime": earlier, "recur": reached, "dtime": days, "death": event},
@@ -95,6 +96,8 @@ def write_table(seed, rows=None, site_count=None):
     if rng.random() < 0.5:
         frame.loc[rng.integers(rows, size=3), next(iter(columns))] = "NA"
     frame.to_csv("data.csv", index=False, sep=rng.choice([",", ";", "\t"]))
+    if "grade" in frame and {*frame.grade} - {"NA"} == {"0", "2"}:  # the rare grade is missing
+        settings = [*settings, "data.label.positive=2"]
     patient = "patient_id" if "patient_id" in frame else "each-row"
     return [*settings, f"data.patient={patient}", *["data.site=site"] * ("site" in frame)]
 
