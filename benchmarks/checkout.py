@@ -98,13 +98,14 @@ def write_scenario(folder: Path, keys: Mapping[str, object], rows: int = 6_000) 
     """Write a scenario with a synthetic table of 30 features, enough for 100 hospitals."""
     rng, table = random.Random(0), folder / "table.csv"  # noqa: S311 (synthetic data)
     with table.open("w") as file:
-        print(*(f"x{column}" for column in range(30)), "outcome", sep=",", file=file)
+        print(*(f"x{column}" for column in range(30)), "outcome", "id", sep=",", file=file)
         for row in range(rows):
             values = (f"{rng.gauss(row % 2, 2):.2f}" for _ in range(30))
-            print(*values, row % 2, sep=",", file=file)
+            print(*values, row % 2, f"P{row}", sep=",", file=file)
     scenario = {
         "scenario": "speed",
-        "data": {"source": table.name, "label": "outcome"},
+        # A column of ids suits every revision that is compared, and `each-row` does not.
+        "data": {"source": table.name, "label": "outcome", "patient": "id"},
         "model": {"kind": "logistic"},
         "protocol": {"name": "majority"},
         **keys,
