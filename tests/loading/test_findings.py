@@ -253,6 +253,15 @@ def test_a_nearly_empty_column_is_dropped_under_any_task(task, count):
     assert "x" in generate(*task).columns.drop
 
 
+def test_a_nearly_empty_column_is_confirmed_only_with_its_code_in_sight():
+    save(x=np.where(EVERY < 28, np.where(EVERY < 6, 999, BMI), np.nan))
+    assert generate().columns.drop == ("x",)
+    dataset = check_with_roles("t.csv", ["data.site=site", "data.confirmed=x"]).dataset
+    findings = examine_data(dataset, TableSpec(label="outcome"), ())
+    keys = [entry.effect.key for entry in findings if entry.name == "x"]
+    assert keys == ["columns.drop", "missing.where"]
+
+
 def test_a_confirmation_that_is_there_is_not_advised_again():
     save(x=BMI)
     assert format_confirmation(generate("data.confirmed=x"), [Finding("x", "leaks")]) == ""

@@ -125,30 +125,34 @@ def _examine_features(
     for index, name in enumerate(dataset.feature_names):
         column = dataset.measurements[:, index].astype(np.float64) / dataset.pixel_max
         texts = dataset.categories.get(index)
-        leaks = [*find_leak(dataset, index, outcomes)]
-        if doubt := find_non_feature(name, column, by_site, has_numbers=texts is None):
-            doubt = _add_leaks(doubt, leaks)
-            yield doubt
-            if doubt.effect != STOP:  # it is dropped, whatever else is odd about it
-                continue
-            leaks.clear()
         if texts is None:
-            yield from _examine_numbers(name, column, by_site, shifts, dataset.rules.get(index))
+            on_values = [*_examine_numbers(name, column, by_site, shifts, dataset.rules.get(index))]
         else:
-            yield from find_spellings(dataset, index, outcomes)
             counts = count_values(column, by_site, texts.__getitem__)
-            yield from filter(None, [compare_codes(name, counts)])
-        yield from leaks
+            on_values = [*find_spellings(dataset, index, outcomes)]
+            on_values += filter(None, [compare_codes(name, counts)])
+        leaks = [*find_leak(dataset, index, outcomes)]
+        doubt = find_non_feature(name, column, by_site, has_numbers=texts is None)
+        if doubt is None:
+            yield from (*on_values, *leaks)
+        elif (joined := _add_leaks(doubt, leaks)).effect == STOP:
+            yield from (joined, *on_values)
+        else:  # it is dropped, unless the user confirms it together with these
+            yield joined
+            yield from (entry for entry in on_values if isinstance(entry.effect, Declaration))
 
 
 def _add_leaks(doubt: Finding, leaks: Sequence[Finding]) -> Finding:
     """Join a column's leaks to the doubt that it is a feature, because one entry confirms both."""
-    effects = [finding.effect for finding in (doubt, *leaks)]
-    effect = next((entry for entry in effects if isinstance(entry, Declaration)), STOP)
-    if leaks and effect is doubt.effect and isinstance(effect, Declaration):
+    if not leaks:
+        return doubt
+    effect = doubt.effect
+    if isinstance(effect, Declaration):
         effect = replace(effect, reason=f"{effect.reason}, and it may give the outcome away")
-    text = ". It also ".join(finding.text for finding in (doubt, *leaks))
-    return Finding(doubt.name, text, effect)
+    else:
+        effect = next((leak.effect for leak in leaks if isinstance(leak.effect, Declaration)), STOP)
+    fact, _, _advice = doubt.text.partition(": ")
+    return Finding(doubt.name, ". It also ".join((fact, *(leak.text for leak in leaks))), effect)
 
 
 def _examine_numbers(
