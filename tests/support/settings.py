@@ -253,7 +253,7 @@ def write_inputs(folder: Path) -> None:
         "survival": {"time": np.exp(-risk), "event": rng.random(count) < 0.8},
         "regression": {"level": risk},
         "task": {"level": risk},
-        "multi-label": {"ill": risk > 0, "old": a > 0},
+        "multi-label": {"ill": risk > 0, "old": a + b > 0},
     }
     for name, outcome in outcomes.items():
         columns = {"patient": np.arange(count) // 2, "a": a, "b": b, "c": c, "d": d, **outcome}
