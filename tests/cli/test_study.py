@@ -1,6 +1,7 @@
 """``tclearn study`` as a user types it: results, interruptions, resumptions, refusals."""
 
 import json
+import shutil
 import signal
 from pathlib import Path
 from typing import Any
@@ -376,3 +377,18 @@ def test_a_study_beyond_a_gap_is_named_and_no_older_one_is_revised(tmp_path):
     done = tclearn(*words, "replications=3", "--resume", cwd=tmp_path)
     assert (done.returncode, "rates-3" in done.stderr) == (2, True)
     assert files(tmp_path / "studies/rates") == before
+
+
+def test_resuming_takes_the_newest_study_and_not_its_backup(tmp_path):
+    (tmp_path / "x.yaml").write_text(RATES)
+    words = "study", "x.yaml", "--workers", "1", "--set"
+    older, newer, backup = (tmp_path / "studies" / f"rates{end}" for end in ("-2", "", "-2027"))
+    tclearn(*words, "replications=2", "--out", str(older), cwd=tmp_path)
+    (older / "study.json").write_text(json.dumps(summary(older) | {"started": "2020"}))
+    tclearn(*words, "replications=3", cwd=tmp_path)
+    shutil.copytree(newer, backup)
+    before = files(older), files(backup)
+    for count in 3, 4:
+        assert tclearn(*words, f"replications={count}", "--resume", cwd=tmp_path).returncode != 2
+    assert (files(older), files(backup)) == before
+    assert summary(newer)["identity"] != summary(backup)["identity"]

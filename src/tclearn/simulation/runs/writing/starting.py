@@ -109,7 +109,7 @@ def find_unfinished_run(default: Path) -> Path:
         StoreError: There is none, there are several, or a user may have named the directory.
     """
     unfinished = []
-    for path in reversed(list_numbered_paths(default)):
+    for path in sorted(list_numbered_paths(default)):
         with suppress(ReportError):  # it is no run that could be resumed
             if read_summary_json(path)["status"] not in WHOLE:
                 unfinished.append(path)
