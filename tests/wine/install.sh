@@ -32,7 +32,7 @@ python3 -m venv "$home/uv"
 "$home/uv/bin/pip" install --quiet --disable-pip-version-check uv
 "$home/uv/bin/uv" pip install --quiet --python-platform windows --python-version "$version" \
   --target "$home/python/Lib/site-packages" --constraint constraints.txt \
-  --requirement pyproject.toml --extra test-quick editables pip
+  --requirement pyproject.toml --extra test-quick editables hatchling pip
 
 export WINEPREFIX=$home/prefix WINEDEBUG=-all WINEDLLOVERRIDES='mscoree=;mshtml=;winemenubuilder.exe=d'
 wine winecfg -v win10
@@ -43,5 +43,9 @@ printf 'LIBRARY bcryptprimitives.dll\nEXPORTS\nProcessPrng = advapi32.SystemFunc
 x86_64-w64-mingw32-as -o "$home/empty.o" /dev/null
 x86_64-w64-mingw32-ld --shared -e 0 -o "$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll" \
   "$home/empty.o" "$home/prng.def"
+
+# `shutil` and `platform` can do without these two, which call functions that Wine 8 lacks.
+echo 'import sys, _winapi; vars(_winapi).pop("CopyFile2", None); sys.modules["_wmi"] = None' \
+  > "$home/python/Lib/site-packages/wine.pth"
 
 python -m pip install --isolated --quiet --no-index --no-deps --no-build-isolation --editable .
