@@ -260,6 +260,8 @@ def test_a_nearly_empty_column_is_confirmed_only_with_its_code_in_sight():
     findings = examine_data(dataset, TableSpec(label="outcome"), ())
     keys = [entry.effect.key for entry in findings if entry.name == "x"]
     assert keys == ["columns.drop", "missing.where"]
+    comments = check_with_roles("t.csv", ["data.site=site"]).comments
+    assert [text for text in comments if "999" in text and "confirmed" in text]
 
 
 def test_a_confirmation_that_is_there_is_not_advised_again():

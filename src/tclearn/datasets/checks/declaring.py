@@ -85,8 +85,12 @@ def list_declarations(findings: Iterable[Finding]) -> list[Declared]:
     pairs = [
         (entry.name, entry.effect) for entry in findings if isinstance(entry.effect, Declaration)
     ]
-    dropped = {name for name, declaration in pairs if declaration.key == "columns.drop"}
-    return [(name, to) for name, to in pairs if name not in dropped or to.key == "columns.drop"]
+    drops = {name: to for name, to in pairs if to.key == "columns.drop"}
+    for name, to in pairs:
+        if name in drops and to.key != "columns.drop":  # confirming the column waives this one too
+            note = f"If you keep it, decide whether it {_describe_action(to)} ({to.key})"
+            drops[name] = replace(drops[name], reason=f"{drops[name].reason}. {note}")
+    return [*dict.fromkeys((name, drops.get(name, to)) for name, to in pairs)]
 
 
 def apply_declarations(spec: TableSpec, batch: Iterable[Declared]) -> TableSpec:
@@ -133,15 +137,18 @@ def explain_declarations(declarations: Iterable[Declared]) -> Iterator[tuple[str
     for name, declaration in declarations:
         columns.setdefault(declaration, []).append(name)
     for declaration, names in columns.items():
-        codes = ", ".join(declaration.values)
-        action = {
-            "test": f"marks the test set with {codes}",
-            "missing.where": f"is missing where it is {codes}",
-            "columns.any_case": "is read in any letter case",
-            "columns.drop": "is left out",
-        }[declaration.key]
         subject = f"{'each of ' if names[1:] else ''}{format_names(names)}"
         yield (
-            f"{subject} {action}: {declaration.reason}",
+            f"{subject} {_describe_action(declaration)}: {declaration.reason}",
             f"move it from {declaration.key} to confirmed",
         )
+
+
+def _describe_action(declaration: Declaration) -> str:
+    codes = ", ".join(declaration.values)
+    return {
+        "test": f"marks the test set with {codes}",
+        "missing.where": f"is missing where it is {codes}",
+        "columns.any_case": "is read in any letter case",
+        "columns.drop": "is left out",
+    }[declaration.key]
