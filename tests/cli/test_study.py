@@ -386,6 +386,8 @@ def test_resuming_takes_the_newest_study_and_not_its_backup(tmp_path):
     tclearn(*words, "replications=2", "--out", str(older), cwd=tmp_path)
     (older / "study.json").write_text(json.dumps(summary(older) | {"started": "2020"}))
     tclearn(*words, "replications=3", cwd=tmp_path)
+    tclearn(*words, "replications=2", "--out", str(older), "--resume", cwd=tmp_path)
+    assert summary(older)["started"] == "2020"
     shutil.copytree(newer, backup)
     before = files(older), files(backup)
     for count in 3, 4:
