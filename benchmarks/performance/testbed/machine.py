@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -9,7 +10,7 @@ from pathlib import Path
 
 def find_missing_requirement() -> str | None:
     """Return what the testbed needs and this machine lacks."""
-    if not Path("/proc/self/ns/net").exists():
+    if sys.platform != "linux" or not Path("/proc/self/ns/net").exists():
         return "Linux"
     if os.geteuid():
         return "root, to create network namespaces"
