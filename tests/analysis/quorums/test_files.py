@@ -126,6 +126,7 @@ BAD: dict[str, tuple[Any, str]] = {
     "17 levels": (of(nest(17)), r"expected at most 16 levels of inner sets, found more"),
     "depth 300": (nested_text(300), r"expected at most 16 levels of inner sets, found more"),
     "depth 1000": (nested_text(1000), r"less deeply nested|levels of inner sets"),
+    "depth 2000": (nested_text(2000), r"less deeply nested"),
     "depth 100000": ("[" * 100_000, r"expected less deeply nested lists and objects"),
     "a million validators": (
         '[{"publicKey": "a", "quorumSet": {"threshold": 1, "validators": ['

@@ -68,7 +68,10 @@ class NestedSetReader:
         Raises:
             TrustError: The value is not a quorum set.
         """
-        key = marshal.dumps(value)  # the quickest way from a tree of JSON to something hashable
+        try:
+            key = marshal.dumps(value)  # the quickest way from a tree of JSON to something hashable
+        except ValueError:
+            raise TrustError(f"{place}: expected less deeply nested lists and objects") from None
         if key not in self._cache:
             self._cache[key] = read_nested_set(value, place)
         return self._cache[key]
