@@ -9,6 +9,7 @@ from tclearn.ledger.format.block import encode_block
 from tests.corpus.attacks import H2, H3, H4, rewritten, staged
 from tests.corpus.runs import summarise
 from tests.support.forge import Forge
+from tests.support.systems import windows_lacks
 
 
 @pytest.fixture
@@ -36,6 +37,7 @@ def test_a_short_replica_is_damaged_only_if_it_lost_stated_blocks(
     assert report.damaged == damaged
 
 
+@windows_lacks("the deletion of an open file")
 @pytest.mark.parametrize("change", ["emptied", "cut", "garbled"])
 def test_a_model_has_no_origin_in_a_replica_that_changes_during_the_audit(scene, change):
     """The blocks are read a second time, when the open file is no longer there."""
