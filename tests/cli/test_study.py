@@ -394,3 +394,13 @@ def test_resuming_takes_the_newest_study_and_not_its_backup(tmp_path):
         assert tclearn(*words, f"replications={count}", "--resume", cwd=tmp_path).returncode != 2
     assert (files(older), files(backup)) == before
     assert summary(newer)["identity"] != summary(backup)["identity"]
+
+
+def test_a_damaged_time_of_the_start_is_replaced(tmp_path):
+    (tmp_path / "x.yaml").write_text(RATES)
+    words = "study", "x.yaml", "--workers", "1", "--set", "replications=2", "--out", "s"
+    status = tclearn(*words, cwd=tmp_path).returncode
+    damaged = summary(tmp_path / "s") | {"started": float("nan")}
+    (tmp_path / "s/study.json").write_text(json.dumps(damaged))
+    assert tclearn(*words, "--resume", cwd=tmp_path).returncode == status
+    assert isinstance(summary(tmp_path / "s")["started"], str)
