@@ -264,6 +264,13 @@ def test_a_nearly_empty_column_is_confirmed_only_with_its_code_in_sight():
     assert [text for text in comments if "999" in text and "confirmed" in text]
 
 
+def test_a_column_that_is_dropped_after_its_code_has_one_comment():
+    save(x=np.where(EVERY < 12, 999, BMI + 30 * ILL))
+    check = check_with_roles("t.csv", ["data.site=site"])
+    assert generate().columns.drop == ("x",)
+    assert len(check.comments) == 1
+
+
 def test_a_confirmation_that_is_there_is_not_advised_again():
     save(x=BMI)
     assert format_confirmation(generate("data.confirmed=x"), [Finding("x", "leaks")]) == ""

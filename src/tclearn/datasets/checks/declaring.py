@@ -77,7 +77,10 @@ def declare_findings(
         else finding
         for finding in findings
     ]
-    return SettledTable(spec, dataset, remaining, made)
+    in_force = [
+        (name, to) for name, to in made if name not in spec.drop or to.key == "columns.drop"
+    ]
+    return SettledTable(spec, dataset, remaining, in_force)
 
 
 def list_declarations(findings: Iterable[Finding]) -> list[Declared]:
