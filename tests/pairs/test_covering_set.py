@@ -97,7 +97,9 @@ def check_audit(folder, *, sees_poison):
 def test_a_scenario_runs_is_valid_and_can_be_passed_on(tmp_path, names, poisoned):
     write_inputs(tmp_path)
     (tmp_path / "pairs.yaml").write_text(scenario_text(names, poisoned=poisoned))
-    succeed(tmp_path, "run", "pairs.yaml", "--out", "run", "--allow-code", statuses=(0, 1))
+    # With a random secret, the privacy noise and the score would change from test to test.
+    seeded = ("--set", "secrets=seed") if load(tmp_path / "pairs.yaml").privacy else ()
+    succeed(tmp_path, "run", "pairs.yaml", *seeded, "--out", "run", "--allow-code", statuses=(0, 1))
     run = tmp_path / "run"
     assert '"recover"' in (run / "trace.jsonl").read_text()
     # A poisoner may cost rounds or go unnoticed, and a converged model causes rejections too.
