@@ -33,7 +33,7 @@ from tclearn.simulation.coalition.wire.block_builder import (
     make_end_candidate,
     rejected_core,
 )
-from tclearn.simulation.coalition.wire.messages import Draft
+from tclearn.simulation.coalition.wire.drafts import Draft
 from tests.support.fbas_random import minimal, quorums_despite
 from tests.support.forge import ROW_COUNT, Forge, grow, model_bytes, start
 

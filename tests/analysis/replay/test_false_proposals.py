@@ -9,7 +9,8 @@ from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.hospital import validation
-from tclearn.simulation.coalition.learning.combination.building import Flaw, build_model
+from tclearn.simulation.coalition.learning.combination.building import build_model
+from tclearn.simulation.coalition.learning.combination.flaws import Flaw
 from tclearn.simulation.runs.reading import inputs
 
 pytestmark = pytest.mark.slow

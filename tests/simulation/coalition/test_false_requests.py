@@ -11,8 +11,8 @@ from tclearn.ledger.format.genesis import Member
 from tclearn.ledger.format.notice import Action, QualityNotice, RollBackNotice, membership
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.simulation.coalition.wire.block_builder import accepted_core, proposal_of
+from tclearn.simulation.coalition.wire.drafts import Draft
 from tclearn.simulation.coalition.wire.messages import (
-    Draft,
     NoticeMessage,
     ReviewRequest,
     ReviewSums,

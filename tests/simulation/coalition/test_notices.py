@@ -37,7 +37,8 @@ from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.hospital.validation import validate_draft
 from tclearn.simulation.coalition.state.slot import Slot
-from tclearn.simulation.coalition.wire.messages import Draft, ReviewRequest, UpdateMessage
+from tclearn.simulation.coalition.wire.drafts import Draft
+from tclearn.simulation.coalition.wire.messages import ReviewRequest, UpdateMessage
 from tclearn.simulation.engine.host import Host
 from tests.support.campaign import thinned
 from tests.support.engine import PROTOCOLS, SMALL, Run, faults, run

@@ -20,7 +20,8 @@ from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.costs import CostProfile
 from tclearn.simulation.coalition.outcome import Outcome
-from tclearn.simulation.coalition.wire.messages import Draft, StatementMessage, UpdateMessage
+from tclearn.simulation.coalition.wire.drafts import Draft
+from tclearn.simulation.coalition.wire.messages import StatementMessage, UpdateMessage
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.trace import TraceWriter

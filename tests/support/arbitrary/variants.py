@@ -23,7 +23,8 @@ from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.notice import Action, MembershipNotice, membership_subject
 from tclearn.ledger.format.statement import check_recordable
 from tclearn.simulation.coalition.wire.block_builder import accepted_core, proposal_of
-from tclearn.simulation.coalition.wire.messages import Draft, StatementMessage, UpdateMessage
+from tclearn.simulation.coalition.wire.drafts import Draft
+from tclearn.simulation.coalition.wire.messages import StatementMessage, UpdateMessage
 
 _LOCAL = {"size_bytes", "format", "body"}
 """Fields that are not on the wire. The body of a draft's core is its candidate."""

@@ -16,7 +16,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.wire.messages import Draft, assemble_draft
+from tclearn.simulation.coalition.wire.drafts import Draft, assemble_draft
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.measurements.wiretap import Content, to_wire_value
 from tclearn.simulation.runs.stored.walk import walk_sound

@@ -12,7 +12,8 @@ from tclearn.ledger.format.norm import check_committed
 from tclearn.ledger.format.notice import Misconduct
 
 from ..state.slot import Slot
-from ..wire.messages import Draft, UpdateMessage
+from ..wire.drafts import Draft
+from ..wire.messages import UpdateMessage
 
 _ENTRY = codec(UpdateEntry)
 

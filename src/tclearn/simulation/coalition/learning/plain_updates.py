@@ -1,14 +1,17 @@
 """Updates in plaintext, and how they are read from the files that their authors sent."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
 import numpy as np
+import torch
 from numpy.typing import NDArray
 
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.models.model import ModelSpec
-from tclearn.fl.update import Delta, Update, update_digest
+from tclearn.fl.update import Delta, Update, stack_deltas, update_digest
 from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import UpdateEntry
@@ -28,6 +31,21 @@ class PlainUpdate(Update):
     def node(self) -> NodeId:
         """The update's author."""
         return NodeId(self.author)
+
+
+def stack_updates(updates: Sequence[PlainUpdate]) -> torch.Tensor:
+    """The updates as rows, float32[n, n_params]."""
+    return stack_deltas([update.delta for update in updates])
+
+
+def keep_finite(updates: Sequence[PlainUpdate]) -> list[PlainUpdate]:
+    """The updates whose values are all finite."""
+    return [update for update in updates if update.delta.is_finite]
+
+
+def name_updates(updates: Sequence[PlainUpdate]) -> tuple[tuple[str, int, Digest], ...]:
+    """What tells some updates from any others, without holding their memory."""
+    return tuple((update.author, update.sample_count, update.delta.digest) for update in updates)
 
 
 def read_update(

@@ -30,7 +30,7 @@ from tclearn.ledger.state import ChainState
 from ..learning.combination.sum_sizes import count_encrypted_min
 from ..learning.participation import find_invited
 from ..wire.block_builder import rejected_core
-from ..wire.messages import Draft
+from ..wire.drafts import Draft
 from .leadership import NEEDED_LEADER, leaves_too_few_leaders
 
 MEMBERSHIP_SIZE_MAX: Final = PAYLOAD_SIZE_MAX // 4

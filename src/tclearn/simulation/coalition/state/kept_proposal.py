@@ -17,7 +17,7 @@ from tclearn.ledger.format.statement import SIGNED
 from tclearn.ledger.secure_aggregation.key_exchange import SignedCard
 from tclearn.ledger.storage.stores import Blobs
 
-from ..wire.messages import Draft, assemble_draft
+from ..wire.drafts import Draft, assemble_draft
 
 
 @dataclass(frozen=True, slots=True)

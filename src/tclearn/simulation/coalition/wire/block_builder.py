@@ -34,7 +34,7 @@ from tclearn.ledger.format.seal import VerdictSeal, VoteSeal, decides, verdict_s
 from tclearn.ledger.seal_verification import SealContext
 from tclearn.ledger.state import ChainState
 
-from .messages import Draft
+from .drafts import Draft
 
 
 def absent_core(state: ChainState, timeout_us: int) -> Core:

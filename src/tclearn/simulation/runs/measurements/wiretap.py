@@ -38,7 +38,8 @@ from tclearn.ledger.format.versions.format import Format
 
 from ...coalition.learning.training.summaries import SummarisedDelta
 from ...coalition.monitor.handshakes import SESSION_EPOCH
-from ...coalition.wire.messages import Draft, MissedAnswer
+from ...coalition.wire.drafts import Draft
+from ...coalition.wire.messages import MissedAnswer
 from ...coalition.wire.restarts import as_sent, evidence_as_sent
 from ...engine.trace import TraceField
 
