@@ -15,7 +15,7 @@ from typing import Any, Final
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 
-from .attacks import PARTIAL, STRENGTH_KEYS, AttackPlan, Hiding, Role, has_scoring
+from .attacks import PARTIAL, STRENGTH_KEYS, AttackPlan, Hiding, Role
 
 STRENGTH_MIN: Final = 0.01
 STRENGTH_MAX: Final = 10_000
@@ -165,7 +165,7 @@ class PlanSpace:
             {"hiding": self._draw_hiding()},
             {"hiding": None},
         ]
-        if has_scoring(self.scenario):
+        if self.scenario.has_scoring:
             options.append({"lies": not role.lies})
         return rng.choice(options)
 

@@ -37,7 +37,7 @@ from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.data import Samples
 from tclearn.fl.models.generators import seeded
-from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, scores_in_float32
+from tclearn.fl.models.model import ModelSpec, Weights, copy_tensors, scores_in_float32
 from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.tasks.segmentation import Segmentation
 
@@ -283,8 +283,7 @@ def load_check(name: str) -> Check:
             lambda x, w=model: scores_in_float32(spec, w, x) for model in (weights, current_weights)
         ]
         vars(models[1])["is_candidate"] = not before
-        copies = tuple(tensor.clone() for tensor in as_tensors(spec, patients))
-        verdict = call_without_rng(function, crc32(before), *models, copies)
+        verdict = call_without_rng(function, crc32(before), *models, copy_tensors(spec, patients))
         try:
             return bool(verdict)
         except TypeError, ValueError, RuntimeError:

@@ -18,7 +18,7 @@ import torch
 from tclearn.config.user_code.plugins import Plugin, load_plugin
 from tclearn.fl.aggregation.chain import RoundFacts
 from tclearn.fl.data import Samples
-from tclearn.fl.models.model import as_tensors
+from tclearn.fl.models.model import copy_tensors
 
 from ..plugins import call_without_rng, list_keywords, to_tensor
 from .own_rules import UpdatesRound
@@ -58,7 +58,7 @@ class Scoring:
         """The score of each update, float32[n]."""
         public = facts.spec, facts.base, facts.global_set, facts.number, math.inf
         this_round = ScoringRound(*public, authors=authors, seed=facts.seed, hospital=hospital)
-        copies = tuple(tensor.clone() for tensor in as_tensors(facts.spec, patients))
+        copies = copy_tensors(facts.spec, patients)
         result = call_without_rng(self.function, facts.seed, updates.clone(), copies, this_round)
         is_single = isinstance(result, Real) or getattr(result, "ndim", 1) == 0
         shape = () if is_single else (len(updates),)
