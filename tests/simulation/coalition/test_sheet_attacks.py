@@ -238,6 +238,10 @@ def test_a_scorer_answers_only_for_updates_that_a_model_could_list(tmp_path, nam
     assert len({line["at"] for line in found.lines("refuse") if line["from"] == CHEAT}) == 6
 
 
+def test_a_request_without_updates_still_has_a_size():
+    assert SheetRequest(slot=1, updates=()).size_bytes > 0
+
+
 @pytest.mark.parametrize(
     ("fault", "cause"),
     [
