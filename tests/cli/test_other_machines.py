@@ -145,6 +145,7 @@ import os, resource, sys
 
 for name in ("fdatasync", "sched_getaffinity", "memfd_create"):
     vars(os).pop(name, None)
+os.process_cpu_count = os.cpu_count  # as Python defines it without sched_getaffinity
 resource.setrlimit(resource.RLIMIT_NOFILE, (32, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
 
 def hide_proc(event, arguments):

@@ -1,5 +1,6 @@
 """The default number of workers in containers and batch jobs, on a host with 64 processors."""
 
+import os
 from contextlib import closing
 
 import pytest
@@ -41,7 +42,7 @@ def test_the_workers_fit_the_limits(case, tmp_path, monkeypatch):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{content}\n")
     monkeypatch.setattr(cgroups, "_ROOT", tmp_path)
-    monkeypatch.setattr(system, "count_processors", lambda: 64)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 64)
     assert default_worker_count() == expected
 
 
@@ -51,7 +52,7 @@ def test_the_workers_fit_the_limits(case, tmp_path, monkeypatch):
 )
 def test_slurms_grant_limits_only_the_default(per_task, on_node, expected, tmp_path, monkeypatch):
     monkeypatch.setattr(cgroups, "_ROOT", tmp_path)
-    monkeypatch.setattr(system, "count_processors", lambda: 64)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 64)
     for name, value in zip(SLURM_VARIABLES, (per_task, on_node), strict=True):
         monkeypatch.setenv(name, value)
     assert default_worker_count() == expected
