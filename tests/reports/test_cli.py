@@ -1,8 +1,8 @@
 """`tclearn report` as a person and as a program use it, and what it says when it cannot."""
 
 import json
+import os
 import shutil
-import sys
 from pathlib import Path
 
 import pytest
@@ -10,7 +10,8 @@ import pytest
 from tclearn.reports.run.report import run_page
 from tclearn.simulation.runs.reading.results import load_run
 from tests.support.memoising import draw_anew
-from tests.support.program import one_object, tclearn
+from tests.support.places import ROOT
+from tests.support.program import in_a_process, one_object, tclearn
 from tests.support.reporting import make_run, make_study, quantile_results, threshold_results
 
 pytestmark = pytest.mark.slow
@@ -201,9 +202,12 @@ def test_a_study_that_is_not_finished_or_damaged_is_one_sentence(tmp_path: Path)
     assert "is not finished" in refused(tmp_path, study)
 
 
-def test_without_its_library_a_report_says_how_to_get_it(
-    run: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_without_its_library_a_report_names_it_and_points_to_the_doctor(
+    run: Path, tmp_path: Path
 ) -> None:
-    monkeypatch.setitem(sys.modules, "vl_convert", None)
-    said = refused(tmp_path, run, "--out", "r.html")
-    assert f"{sys.executable} -m pip install vl-convert-python" in said
+    (tmp_path / "vl_convert.py").write_text("raise ModuleNotFoundError('gone', name='vl_convert')")
+    without = {"PYTHONPATH": f"{tmp_path}{os.pathsep}{ROOT}"}
+    done = in_a_process("report", run, "--out", "r.html", cwd=tmp_path, variables=without)
+    said = "tclearn: vl_convert cannot be loaded: gone\ntclearn: see tclearn doctor\n"
+    assert (done.returncode, done.stderr) == (2, said)
+    assert not (tmp_path / "r.html").exists()

@@ -15,7 +15,6 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, Literal
 
-from tclearn.installing import pip_install
 from tclearn.ledger.storage.durability import read_regular, replace_file
 from tclearn.osutil.files import INPUT_SIZE_MAX, write_unclaimed
 from tclearn.osutil.signals import write_stderr
@@ -82,7 +81,7 @@ def svg(chart: Chart, width_px: int, background: str | None = None) -> str:
     """Draw a chart as an SVG element.
 
     Raises:
-        ReportError: Vl-convert is not installed, or has no room.
+        ReportError: Vl-convert has too little address space.
     """
     match chart:
         case RadarChart():
@@ -123,7 +122,7 @@ def write_figures(charts: Sequence[Chart | Diagram], folder: Path, form: Format)
 
     Raises:
         OSError: A file cannot be written.
-        ReportError: Vl-convert is not installed, or has no room.
+        ReportError: Vl-convert has too little address space.
     """
     _vega()
     folder.mkdir(parents=True, exist_ok=True)
@@ -208,11 +207,6 @@ def _paper_width(chart: Chart) -> int:
 def _vega() -> ModuleType:
     if obstacle := explain_address_limit():
         raise ReportError(obstacle)
-    try:
-        import vl_convert  # loaded only where it is needed
-    except ImportError:
-        raise ReportError(
-            "charts need vl-convert, which is not installed; install it with: "
-            + pip_install("vl-convert-python")
-        ) from None
+    import vl_convert  # loaded only where it is needed
+
     return vl_convert

@@ -20,7 +20,7 @@ def embed_charts(charts: Sequence[Chart]) -> Markup:
     """Draw the first charts and count the others, or say why none can be drawn."""
     try:
         figures = [_embed(chart) for chart in charts[:CHARTS_MAX]]
-    except ReportError as error:
+    except (ReportError, ImportError) as error:
         return tag("p", str(error))
     if omitted := charts[CHARTS_MAX:]:
         figures.append(tag("p", f"tclearn.report draws {plural(len(omitted), 'more figure')}."))

@@ -72,7 +72,7 @@ def render(page: Page) -> str:
     """Return a page as one HTML document.
 
     Raises:
-        ReportError: Vl-convert is not installed.
+        ReportError: Vl-convert has too little address space.
     """
     extra_scripts, script_data = _collect_scripts(page)
     scripts = [_file(name) for name in (SCRIPT, *extra_scripts)] if page.has_scripts else []
