@@ -39,7 +39,7 @@ class CheckpointRecord(BaseModel):
     beside: dict[str, str]
     """The SHA-256 of each checkpoint, by its path from `home`."""
     elsewhere: dict[str, str]
-    """The same for those that the code opens by an absolute path, or from the working directory."""
+    """The SHA-256 of each checkpoint opened by an absolute path, or from the working directory."""
 
     def encode(self) -> bytes:
         """Return the content of the record's file."""
