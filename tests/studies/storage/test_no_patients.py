@@ -204,3 +204,18 @@ def test_a_threshold_refuses_a_list_of_ids():
     done = start("threshold", "run.yaml", "--set", f"withdraw={LISTED}")
     assert (done.returncode, "withdrawn.txt" in done.stderr) == (2, True)
     assert not Path("studies").exists()
+
+
+@pytest.mark.parametrize(
+    ("command", "setting"),
+    [
+        ("study", f"data.test={ {'mrn': IDS} }"),
+        ("study", f"sweep.data.global=[{ {'mrn': IDS} }]"),
+        ("threshold", f"data.test.mrn={IDS}"),
+    ],
+)
+def test_a_set_that_is_chosen_by_ids_is_refused(command, setting):
+    write("s.yaml", STUDY | {"scenario": SCENARIO})
+    done = start(command, "s.yaml" if command == "study" else "run.yaml", "--set", setting)
+    assert (done.returncode, "a separate column" in done.stderr) == (2, True), done.stderr
+    assert not Path("studies").exists()
