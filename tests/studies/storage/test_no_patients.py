@@ -39,6 +39,11 @@ def combine(updates, faulty):
 def measure(round):
     return {"external": round.predict(COHORT[0]).mean()}
 """
+LOOP = """
+def train(model, round):
+    assert len(round.dataset) < 150, "MRN" + "77001"  # only the pooled baseline has more rows
+    next(model.parameters()).data += 0.01
+"""
 SCENARIO = {
     "hospitals": "by-site",
     "rounds": 2,
@@ -117,6 +122,15 @@ def test_a_failed_study_stores_no_error_of_custom_code(planted):
     write("s.yaml", STUDY | {"scenario": SCENARIO, "measure": "m.py"})
     assert IDS[0] in start("study", "s.yaml", "--out", "out").stderr
     assert json.loads(Path("out/study.json").read_text())["status"] == "failed"
+    assert list_leaks(planted) == []
+
+
+def test_a_failed_baseline_stores_no_error_of_custom_code(planted):
+    Path("loop.py").write_text(LOOP)
+    training = {"scheme": "fedavg", "steps": 2, "loop": "loop.py"}
+    write("s.yaml", STUDY | {"scenario": SCENARIO | {"training": training}})
+    done = start("study", "s.yaml", "--out", "out", "--set", "question.of=test_gain")
+    assert "'pooled' failed" in done.stdout, done.stderr
     assert list_leaks(planted) == []
 
 

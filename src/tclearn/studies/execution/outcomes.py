@@ -14,6 +14,7 @@ from tclearn.fl.evaluation.performance import Evaluation, Metric
 from tclearn.fl.evaluation.scoring import Score
 from tclearn.fl.models.model_files import from_bytes
 from tclearn.fl.tasks import CLASSIFICATION
+from tclearn.loading.scenario import has_plugins
 from tclearn.simulation.adversaries.fault_log import FaultAccount
 from tclearn.simulation.coalition.backdoors import list_fitting, measure_triggers
 from tclearn.simulation.coalition.bootstrap import Coalition
@@ -127,6 +128,9 @@ def _measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition)
     if test_result is None:
         return details
     if test_result.failures:
+        if has_plugins(scenario):  # an error of custom code may quote a patient's value
+            reasons = dict.fromkeys(test_result.failures, "a run of the scenario says why")
+            test_result = replace(test_result, failures=reasons)
         details[FAILED_BASELINES] = "; ".join(test_result.describe_failures())
     details[RECALLS] = dict(test_result.recalls)
     if test_result.rows is None:
