@@ -7,14 +7,20 @@ from dataclasses import replace
 import pytest
 
 from tclearn.analysis.replay.audit import audit_by_replay
+from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.ledger import candidates
 from tclearn.ledger.format.attestation import sheet_attestation
+from tclearn.ledger.format.candidate import Submission
 from tclearn.ledger.format.committee import Invitation, Sheet
 from tclearn.simulation.coalition.accounts import Cause
 from tclearn.simulation.coalition.aggregation import clear
+from tclearn.simulation.coalition.aggregation.base import Aggregation
 from tclearn.simulation.coalition.hospital import validation
+from tclearn.simulation.coalition.learning.attacks import hiding
 from tclearn.simulation.coalition.learning.combination import building
+from tclearn.simulation.coalition.state import draft_rules
+from tclearn.simulation.coalition.state import slot as slot_module
 from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.messages import SheetMessage, SheetRequest
 from tclearn.simulation.coalition.wire.verifier import Verifier
@@ -99,8 +105,8 @@ def forge_invitation(patch):
     patch.setattr(Slot, "propose", forging)
 
 
-def play(folder, faulty=0, **keys):
-    found = run(folder, made_by=None, **committee_keys(faulty=faulty), **keys)
+def play(folder, faulty=0, committee=(), **keys):
+    found = run(folder, made_by=None, **committee_keys(faulty=faulty, **dict(committee)) | keys)
     # An audit runs only the copy that `tclearn run` keeps.
     (found.folder / "inputs").mkdir()
     shutil.copy(COMMITTEE, found.folder / "inputs")
@@ -176,6 +182,35 @@ def test_if_all_accept_such_a_model_the_audit_does_not_pass(tmp_path, name):
         assert {finding.code for finding in found.report.findings} >= {"BAD_SELECTION"}
     else:
         assert not audit_by_replay(found.folder, "L4").reproduced
+
+
+def test_if_all_ignore_the_invitation_the_audit_does_not_pass(tmp_path):
+    usual = frozenset(["hospital-1", "hospital-2", "hospital-3"])
+    with pytest.MonkeyPatch.context() as patch:
+        for module in slot_module, draft_rules, hiding:
+            patch.setattr(module, "find_invited", lambda *_: usual)
+        found = play(tmp_path, committee={"seats": 2, "fraction": "60 %"}, hospitals=5)
+    assert found.types == ["accepted", "accepted", "end"]
+    assert not audit_by_replay(found.folder, "L4").reproduced
+
+
+def test_an_invitation_without_a_rule_is_found_although_all_accept_it(tmp_path):
+    propose = Aggregation._propose_model
+
+    def inviting(self, record, file, parts, *rest):
+        if self._slot.node == CHEAT:
+            listed = tuple(Submission(part.entry.author, sha256(part.file), None) for part in parts)
+            record = replace(record, submitted=listed, invited=Invitation(trainers=(CHEAT,)))
+        return propose(self, record, file, parts, *rest)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Aggregation, "_propose_model", inviting)
+        patch.setattr(draft_rules, "_check_model", lambda *_: None)
+        keys = committee_keys(fraction="25 %") | {"combination": "none", "hospitals": 4}
+        found = run(tmp_path, made_by=None, **keys)
+    assert found.types == ["accepted", "accepted", "end"]
+    findings = audit_by_replay(found.folder, "L4").findings
+    assert {(finding.code, finding.signer) for finding in findings} == {("CLAIM_DIFFERS", CHEAT)}
 
 
 def test_a_sheet_with_a_false_signature_does_not_list_its_scorer(tmp_path):

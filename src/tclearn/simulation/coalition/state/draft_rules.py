@@ -56,15 +56,26 @@ def check_rules(scenario: Scenario, state: ChainState, draft: Draft) -> str:
     refusal = _check_chain(state, draft)
 
     if isinstance(candidate, ModelCandidate | CollectionCandidate):
-        _check_authors(scenario, state, candidate)
-    if isinstance(candidate, ModelCandidate):
-        _check_model(scenario, candidate)
+        check_round(scenario, state, candidate)
     elif isinstance(candidate, MembershipNotice):
         _check_subject(candidate)
         _check_size(draft)
     elif isinstance(candidate, QualityNotice):
         _check_scores(candidate, state)
     return refusal
+
+
+def check_round(
+    scenario: Scenario, state: ChainState, candidate: ModelCandidate | CollectionCandidate
+) -> None:
+    """Check the rules of a round that only the scenario states. An audit repeats this at L4.
+
+    Raises:
+        Violation: The candidate must not come to a vote.
+    """
+    _check_authors(scenario, state, candidate)
+    if isinstance(candidate, ModelCandidate):
+        _check_model(scenario, candidate)
 
 
 def _check_chain(state: ChainState, draft: Draft) -> str:
@@ -98,6 +109,9 @@ def _check_model(scenario: Scenario, candidate: ModelCandidate) -> None:
     # The chain counts the absent authors of a model by the scheme that it states.
     if candidate.scheme != scenario.training.scheme:
         raise Violation(Code.BAD_PROPOSAL, f"the scheme {scenario.training.scheme}", "another")
+    # No rule would be repeated, yet the verdicts would confirm the list's refusals and invitation.
+    if candidate.submitted and not scenario.shows_updates:
+        raise Violation(Code.BAD_SUBMITTED, "no list of updates without a rule for them", "one")
     # A leader needs no decryption to open the sum of its own and its allies' updates. It could
     # use that to lose a decrypted sum unnoticed, and subtract it from the next one.
     if scenario.encrypts_updates:
