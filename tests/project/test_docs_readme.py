@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from contextlib import chdir
 from dataclasses import dataclass, field
 from itertools import pairwise
 from pathlib import Path
@@ -24,6 +25,7 @@ import pytest
 
 from docs.generators.figures import draw
 from docs.generators.reference import generated
+from tests.runners.campaign import list_parts
 from tests.support.documents import DOCUMENTS, as_anchor, write_files
 from tests.support.places import ROOT
 from tests.support.program import tclearn as program
@@ -251,6 +253,9 @@ def test_the_make_targets_and_modules_that_a_document_names_exist(document: Path
     targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
     for folder in (ROOT / "tests").iterdir():
         targets |= {f"test-{folder.name}", f"campaign-{folder.name}"}
+    if "make campaign-" in text:
+        with chdir(ROOT):
+            targets |= {f"campaign-{part}" for part in list_parts()}
     for target in re.findall(r"(?:`|\$ )make ([a-z-]+)", text):
         assert target in targets, target
     for module in re.findall(r"python -m ((?:benchmarks|tests)[\w.]*)", text):
