@@ -6,6 +6,7 @@ then restores the caller's. This module never loads torch itself, because most a
 
 import re
 import sys
+import threading
 import warnings
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
@@ -42,6 +43,9 @@ class _SavedSettings:
 
 
 _SAVED_SETTINGS: Final = _SavedSettings()
+_THREADS_LOCK: Final = threading.Lock()
+_ALLOWED_THREADS: Final[list[int]] = []
+"""The number of threads that the program has allowed, once for each open `on_one_thread`."""
 
 
 @contextmanager
@@ -82,8 +86,7 @@ def pin_torch() -> None:
     if _SAVED_SETTINGS.call_count and not _SAVED_SETTINGS.has_saved_torch:
         _SAVED_SETTINGS.has_saved_torch = True
         _save_torch(_SAVED_SETTINGS.undo)
-    if torch.get_num_threads() != 1:  # asking is much cheaper than setting
-        torch.set_num_threads(1)
+    limit_torch_threads()
     if torch.get_deterministic_debug_mode() != _DETERMINISTIC:
         set_deterministic_mode(_DETERMINISTIC)
     for switch in _list_cuda_switches():
@@ -91,6 +94,33 @@ def pin_torch() -> None:
     # Any change to the filters makes Python repeat warnings, so this one is added only if needed.
     if _RACE_FILTER not in warnings.filters[:1]:
         warnings.filterwarnings("ignore", _RACE_WARNING.pattern, UserWarning)
+
+
+def limit_torch_threads() -> None:
+    """Let torch compute on the calling thread alone."""
+    import torch
+
+    # Asking is much cheaper than setting. It also sets a new thread up, which would undo a setting.
+    if torch.get_num_threads() != 1:
+        torch.set_num_threads(1)
+
+
+@contextmanager
+def on_one_thread() -> Iterator[int]:
+    """Give torch one thread in this block, and yield the number that the caller has allowed."""
+    import torch
+
+    with _THREADS_LOCK:
+        # A new thread inherits the number that was set last, which may be another block's 1.
+        thread_count = max([torch.get_num_threads(), *_ALLOWED_THREADS])
+        _ALLOWED_THREADS.append(thread_count)
+    try:
+        limit_torch_threads()
+        yield thread_count
+    finally:
+        with _THREADS_LOCK:
+            torch.set_num_threads(thread_count)
+            _ALLOWED_THREADS.remove(thread_count)
 
 
 @dataclass(frozen=True, slots=True)

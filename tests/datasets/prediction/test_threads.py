@@ -10,6 +10,7 @@ from torch import nn
 
 import tclearn
 from tclearn.datasets.prediction import threads
+from tclearn.fl.training.process_settings import on_one_thread
 
 pytestmark = pytest.mark.slow
 
@@ -99,9 +100,9 @@ def test_no_patient_is_left_alone_in_a_batch(model, monkeypatch, batch_rows):
 def test_overlapping_calls_leave_later_threads_their_number(request):
     request.addfinalizer(lambda: torch.set_num_threads(1))
     torch.set_num_threads(3)
-    second = threads.on_one_thread()
+    second = on_one_thread()
     with ThreadPoolExecutor(1) as server:
-        with threads.on_one_thread():
+        with on_one_thread():
             assert server.submit(second.__enter__).result() == 3
         assert server.submit(torch.get_num_threads).result() == 1
         server.submit(second.__exit__, None, None, None).result()

@@ -19,6 +19,7 @@ from tclearn.fl.data import FittedPreprocessing
 from tclearn.fl.data.model_inputs import ModelInputs, extract_inputs
 from tclearn.fl.data.normalisation import CONSTANT_BELOW
 from tclearn.fl.errors import DataError
+from tclearn.fl.training.process_settings import on_one_thread
 
 from ..files.suffixes import TABLE_SUFFIXES, suffix_of
 from ..images.pixels import Channels
@@ -27,7 +28,7 @@ from ..semantics import CURRENT_SEMANTICS
 from ..tables.spec import TableSpec
 from .new_images import list_images, read_new_image, restore_mask
 from .new_tables import read_new_table
-from .threads import map_batches, on_one_thread
+from .threads import map_batches
 from .unlike_images import describe_differences, describe_mask_values
 
 if TYPE_CHECKING:

@@ -7,9 +7,8 @@ and sums would be rounded by the number of threads. Whole batches are divided in
 import copy
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from itertools import chain, islice
 from typing import Final
 
@@ -17,31 +16,12 @@ import torch
 from torch import nn
 
 from tclearn.fl.models.module_copies import is_copyable
+from tclearn.fl.training.process_settings import limit_torch_threads
 
 _ALONE_S_MAX: Final = 0.01
 """Batches that take less CPU time are not spread: their threads would wait for the interpreter."""
 
-_LOCK: Final = threading.Lock()
-_ALLOWED: Final[list[int]] = []
-"""The number of threads that the program has allowed, once for each open `on_one_thread`."""
-
 type Compute = Callable[[nn.Module, torch.Tensor], torch.Tensor]
-
-
-@contextmanager
-def on_one_thread() -> Iterator[int]:
-    """Give torch one thread in this block, and yield the number that the caller has allowed."""
-    with _LOCK:
-        # A new thread inherits the number that was set last, which may be another block's 1.
-        thread_count = max([torch.get_num_threads(), *_ALLOWED])
-        _ALLOWED.append(thread_count)
-    try:
-        torch.set_num_threads(1)
-        yield thread_count
-    finally:
-        with _LOCK:
-            torch.set_num_threads(thread_count)
-            _ALLOWED.remove(thread_count)
 
 
 def map_batches(
@@ -85,8 +65,7 @@ def _spread(
     own = threading.local()
 
     def start() -> None:
-        torch.get_num_threads()  # sets the thread up now, which would later undo the next line
-        torch.set_num_threads(1)
+        limit_torch_threads()
         torch.set_grad_enabled(False)
         # A module may store values in itself during a call, so only the weights are shared.
         own.model = copy.deepcopy(model, {id(value): value for value in model.parameters()})
