@@ -17,9 +17,10 @@ from tclearn.fl.data.patient_groups import REPEATS_MAX, hash_rows
 _VALUES_MIN: Final = 10
 """The fewest values of an id that would have several outcomes by chance."""
 _MIXED_SHARE_MAX: Final = 0.1
-"""The share of the further such values that may really have several."""
+"""Of an id's further values that chance would mix, the share that may have several outcomes."""
 _MIXED_COPIES_SHARE_MAX: Final = 1 / 3
-"""The same for identical features, among which copies and coincidences may occur together."""
+"""Of the groups of identical features that chance would mix, the share that may have several
+outcomes. It is large, because copies and coincidences may occur together."""
 
 _LIKE_AN_ID: Final = (
     "each of its repeated values has one outcome, like a patient's id. If it is one, give it as {}"

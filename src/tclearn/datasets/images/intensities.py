@@ -51,7 +51,7 @@ class _SiteImages:
     patterns: _Patterns
     mean_pattern: _Patterns
     skewness: _Patterns
-    """That of each image, float32[n]."""
+    """The skewness of each image's pattern, float32[n]."""
 
     @classmethod
     def of(cls, sample: Intensities, rows: Rows) -> Self:
