@@ -21,14 +21,21 @@ def seeded(key: int, *, restores: bool = True, with_torch: bool = True) -> Itera
         np.random.seed(key % 2**32)
         random.seed(key)
         if with_torch and (torch := sys.modules.get("torch")):
-            # Unlike `torch.manual_seed`, this leaves CUDA alone until it has started.
-            for generator in (torch.default_generator, *torch.cuda.default_generators):
-                undo.callback(generator.set_state, generator.get_state())
-                generator.manual_seed(key % 2**63)
+            seed_torch(key % 2**63, undo)
             torch.mps.manual_seed(key % 2**63)
         if not restores:
             undo.pop_all()
         yield
+
+
+def seed_torch(seed: int, undo: ExitStack) -> None:
+    """Seed torch's generators of the CPU and of CUDA, and note how to restore them."""
+    import torch
+
+    # Unlike `torch.manual_seed`, this leaves CUDA alone until it has started.
+    for generator in (torch.default_generator, *torch.cuda.default_generators):
+        undo.callback(generator.set_state, generator.get_state())
+        generator.manual_seed(seed)
 
 
 def read_generators() -> bytes:

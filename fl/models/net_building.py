@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final
@@ -16,6 +17,7 @@ from .batch_norm import (
     read_statistics,
     tracking_layers,
 )
+from .generators import seed_torch
 from .net import (
     Guard,
     Net,
@@ -143,9 +145,14 @@ def _build(
     for_training: bool = False,
 ) -> nn.Module:
     """Build a module; lazy layers get their sizes from a first call."""
-    with torch.random.fork_rng(devices=[]):
-        torch.default_generator.manual_seed(seed)
+    with ExitStack() as undo:
+        gpu_count = len(torch.cuda.default_generators)
+        seed_torch(seed, undo)
         module = guard(make, "during construction")
+        if len(torch.cuda.default_generators) > gpu_count:
+            # The constructor has started CUDA, and may have drawn from it without a seed.
+            seed_torch(seed, undo)
+            module = guard(make, "during construction")
         if not isinstance(module, nn.Module):
             raise SpecError(f"{name}: expected a torch.nn.Module, found {type(module).__name__}")
         tensors = guard(partial(list_tensors, module), "during construction")

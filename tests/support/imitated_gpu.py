@@ -43,6 +43,8 @@ class ImitatedGpu(TorchFunctionMode):
         self.counts = Counter()
         self._rng = torch.Generator()
         self._rng.seed()
+        self.generators = []
+        """Stands for those of CUDA, which appear with a random seed when it is first used."""
 
     def __torch_function__(self, function, types, args=(), kwargs=None):
         kwargs = kwargs or {}
@@ -56,11 +58,14 @@ class ImitatedGpu(TorchFunctionMode):
             return _place(copy) if _is_on_gpu(args[0]) else copy
         tensors = [leaf for leaf in tree_leaves((args, kwargs)) if isinstance(leaf, torch.Tensor)]
         if _names_gpu(kwargs.get("device")):
+            self._start()
             return _place(function(*args, **{**kwargs, "device": "cpu"}))
         if not any(map(_is_on_gpu, tensors)):
             return function(*args, **kwargs)
 
         self._check(name, args, kwargs, tensors)
+        if "generator" in kwargs and kwargs["generator"] is None:  # as in all of `nn.init`
+            kwargs = {**kwargs, "generator": self._start()}
         result = function(*args, **kwargs)
         if name == "copy_":
             return result
@@ -72,6 +77,12 @@ class ImitatedGpu(TorchFunctionMode):
         if self.noise and name in ("linear", "addmm"):
             result = result * (1 + self.noise * torch.randn(result.shape, generator=self._rng))
         return tree_map(_place, result)
+
+    def _start(self):
+        if not self.generators:
+            self.generators.append(torch.Generator())
+            self.generators[0].seed()
+        return self.generators[0]
 
     def _check(self, name, args, kwargs, tensors):
         if name == "numpy" and not kwargs.get("force"):
@@ -128,5 +139,6 @@ def imitated_gpu(noise=0.0):
         # A call from Python suspends all modes of torch, which would include this one.
         patch.object(process_settings, "_without_default_device", nullcontext),
         ImitatedGpu(noise) as gpu,
+        patch("torch.cuda.default_generators", gpu.generators),
     ):
         yield gpu

@@ -32,6 +32,16 @@ class Model(nn.Module):
     def forward(self, x):
         return self.head(self.frozen(x))
 """
+PLACED_MODEL = """
+from torch import nn
+
+class Model(nn.Linear):
+    def __init__(self, inputs, classes):
+        super().__init__(inputs, classes, device="cuda")
+
+    def forward(self, x):
+        return super().forward({inputs})
+"""
 LOOP = """
 import torch
 
@@ -71,8 +81,8 @@ def play(out, device, training=None, **keys):
     return tclearn.run(scenario, out, allow_code=True, workers=1)
 
 
-def module(folder):
-    return {"kind": "module", "file": written(folder, "model.py", MODEL)}
+def module(folder, code=MODEL):
+    return {"kind": "module", "file": written(folder, "model.py", code)}
 
 
 @pytest.mark.parametrize(
@@ -122,6 +132,32 @@ def test_sets_that_do_not_fit_the_gpu_give_the_same_models(gpu, tmp_path, monkey
         monkeypatch.setattr(devices, "_TRANSFER_BYTES_MAX", 5000)
         sent = play(tmp_path / "sent", device)
     assert sent.summary["chain_head"] == resident.summary["chain_head"]
+
+
+def test_weights_that_are_drawn_on_the_gpu_follow_the_seed(gpu, tmp_path):
+    model = module(tmp_path, PLACED_MODEL.format(inputs="x"))
+    with gpu[1]():  # the first construction starts the imitated GPU
+        runs = [play(tmp_path / name, "cpu", model=model) for name in ("first", "second")]
+    assert runs[0].summary["chain_head"] == runs[1].summary["chain_head"]
+
+
+def test_a_model_that_moves_its_input_to_the_gpu_is_told_what_to_do(gpu, tmp_path):
+    device, exists = gpu
+    model = module(tmp_path, PLACED_MODEL.format(inputs="x.cuda()"))
+    with exists(), pytest.raises(Error, match="use the device of the input"):
+        play(tmp_path / "run", device, model=model)
+
+
+@pytest.mark.parametrize(
+    ("inputs", "weights", "is_advised"),
+    [("cuda.Float", "Float", True), ("Float", "cuda.Float", True), ("Float", "Double", False)],
+)
+def test_a_convolution_names_devices_by_types(tmp_path, inputs, weights, is_advised):
+    message = f"Input type (torch.{inputs}Tensor) and weight type (torch.{weights}Tensor) differ"
+    code = LOOP.format(prelude=f"raise RuntimeError({message!r})", move="cpu()")
+    with pytest.raises(Error, match="Input type") as raised:
+        play(tmp_path / "run", "cpu", {"loop": written(tmp_path, "loop.py", code)})
+    assert ("training.device" in str(raised.value)) == is_advised
 
 
 def test_a_custom_loop_is_tried_on_the_device(gpu, tmp_path):

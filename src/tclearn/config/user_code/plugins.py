@@ -64,6 +64,10 @@ otherwise recurse forever.
 _OTHER_FLOAT: Final = re.compile(r"BFloat16|Half(Tensor)?\b|\bb?float16")
 """Matches torch's names for half-precision types, which frozen layers may have although the inputs
 are float32."""
+_OTHER_DEVICE: Final = re.compile(
+    r"the same device|\(torch\.(cuda\.)?\w+\) and weight type \(torch\.(?(1)|cuda\.)\w+\)"
+)
+"""Matches torch's errors for an operation on tensors of both the CPU and a GPU."""
 _OUTSIDE_EMBEDDING: Final = "index out of range in self"
 """torch's error message for an id that is outside an embedding."""
 
@@ -181,6 +185,8 @@ class Plugin:
                 message += "; ids must fit their embedding, and need data.prepare.scale: false"
             if isinstance(error, RuntimeError) and _OTHER_FLOAT.search(str(error)):
                 message += f"; {FLOAT32_ADVICE}"
+            if isinstance(error, RuntimeError) and _OTHER_DEVICE.search(str(error)):
+                message += "; name a GPU only in training.device, and use the device of the input"
             raise _error_at(self.place_of(error), message) from error
         finally:
             pin_torch()  # the code may have chosen its own threads or algorithms
