@@ -184,14 +184,15 @@ def test_if_all_accept_such_a_model_the_audit_does_not_pass(tmp_path, name):
         assert not audit_by_replay(found.folder, "L4").reproduced
 
 
-def test_if_all_ignore_the_invitation_the_audit_does_not_pass(tmp_path):
+def test_if_all_ignore_the_invitation_the_audit_names_the_leader(tmp_path):
     usual = frozenset(["hospital-1", "hospital-2", "hospital-3"])
     with pytest.MonkeyPatch.context() as patch:
         for module in slot_module, draft_rules, hiding:
             patch.setattr(module, "find_invited", lambda *_: usual)
         found = play(tmp_path, committee={"seats": 2, "fraction": "60 %"}, hospitals=5)
     assert found.types == ["accepted", "accepted", "end"]
-    assert not audit_by_replay(found.folder, "L4").reproduced
+    findings = audit_by_replay(found.folder, "L4").findings
+    assert ("CLAIM_DIFFERS", CHEAT) in {(finding.code, finding.signer) for finding in findings}
 
 
 def test_an_invitation_without_a_rule_is_found_although_all_accept_it(tmp_path):
