@@ -23,7 +23,7 @@ from tclearn.datasets.checks.spellings import warn_of_site_names
 from tclearn.datasets.files.walking import walk_folder
 from tclearn.errors import Error
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.dataset import FOR_T
+from tclearn.fl.data.dataset import FOR_G, FOR_T
 from tclearn.fl.data.findings import REMARK, STOP, Declaration, Finding, Question
 from tclearn.fl.tasks import CLASSIFICATION, TASKS
 from tclearn.formatting.settings import format_settings
@@ -65,6 +65,17 @@ def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> N
                 remarks += account_for_rows(scenario, read_data(scenario.data))[1]
     for remark in dict.fromkeys(remarks):
         warn(f"data: {remark}")
+
+
+def list_id_columns(data: DataSection) -> Iterator[str | None]:
+    """Yield the patient column, and each column by whose values a set is chosen row by row."""
+    yield data.patient
+    for choice, destination in (data.test, FOR_T), (data.global_rows, FOR_G):
+        for column, values in choice.items():
+            if len(values) > 1:
+                with suppress(Error):  # the review of the data reports it
+                    if np.count_nonzero(read_data(data).reserved == destination) <= len(values):
+                        yield column
 
 
 def _describe_timeline(scenario: Scenario) -> str:

@@ -228,8 +228,12 @@ def test_a_threshold_refuses_a_list_of_ids():
         ("threshold", f"data.test.mrn={IDS}"),
     ],
 )
-def test_a_set_that_is_chosen_by_ids_is_refused(command, setting):
+@pytest.mark.parametrize("patient", ["mrn", "each-row"])
+def test_a_set_that_is_chosen_by_ids_is_refused(command, setting, patient):
     write("s.yaml", STUDY | {"scenario": SCENARIO})
-    done = start(command, "s.yaml" if command == "study" else "run.yaml", "--set", setting)
+    file = "s.yaml" if command == "study" else "run.yaml"
+    done = start(
+        command, file, f"--set={setting}", f"--set=data.patient={patient}", "--set=withdraw=[]"
+    )
     assert (done.returncode, "a separate column" in done.stderr) == (2, True), done.stderr
     assert not Path("studies").exists()
