@@ -96,6 +96,15 @@ def test_a_head_without_cosignatures_is_stored_at_once_and_kept_later(group: Cos
     assert (group.folder / A / "checkpoints/00000003.note").read_bytes() == first
 
 
+def test_a_head_that_overtakes_the_last_cosignature_is_asked_for_again(group: Cosigners) -> None:
+    owner, witness = group.cosigners[A], group.cosigners[B]
+    requests = group.head(LEAVES[:3]), group.head(LEAVES[:4])
+    answers = [witness.witness(request, 10 * SECOND_US) for request in requests]
+    assert [owner.receive(answer) for answer in answers] == [False, True]
+    again = owner.head_for(B, log_of(LEAVES[:4]))
+    assert witness.witness(again, 10 * SECOND_US).cosignature is not None
+
+
 def test_a_head_of_the_first_second_says_that_it_is_the_newest(group: Cosigners) -> None:
     """C2SP tlog-cosignature: a timestamp of zero leaves that statement out."""
     group.cosigners[A].sign_head(log_of(LEAVES[:3]), 0)
