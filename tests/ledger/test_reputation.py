@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.verdict_scores import GLOBAL_MIN
-from tclearn.ledger.reputation import Rejection
+from tclearn.ledger.reputation import Rejection, left_out_after, refusal_score_name
 from tests.corpus.attacks import H1, H2, H3, H4, resealed
 from tests.support.forge import Forge, grow, model_bytes, start
 
@@ -22,3 +22,17 @@ def test_a_rejection_names_who_refused_this_model_and_by_how_much():
     )
     after = grow(state, resealed(block, verdicts=verdicts))
     assert after.rejections == {state.leader: (Rejection(1, frozenset({H1, H2}), {H1: 2}),)}
+
+
+def test_a_left_out_author_is_noted_with_the_validators_who_refused_its_update():
+    forge = Forge(quarantine_after=2)
+    block = forge.accepted(start(forge.genesis()), model_bytes(1))
+    body = replace(block.core.body, scheme="fedavg")
+    absent = min({H1, H2} - {entry.author for entry in body.updates})
+    verdict = block.seal.verdicts[0]
+    verdicts = (
+        replace(verdict, node=H3, scores=((refusal_score_name(absent), 1),)),
+        replace(verdict, node=H4, scores=(("global", 5),)),
+    )
+    block = resealed(replace(block, core=replace(block.core, body=body)), verdicts=verdicts)
+    assert left_out_after({}, block, 2, {absent}) == {absent: (Rejection(1, frozenset({H3})),)}

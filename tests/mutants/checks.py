@@ -993,4 +993,14 @@ CHECKS = (
         "tests/ledger/audit/test_memory.py::"
         "test_an_old_checkpoint_that_changes_during_the_audit_is_a_finding",
     ),
+    Check(
+        "ledger/audit/summary:_parse_privacy: raise ValueError(f'{PRIVACY_KEY} has an impossible "
+        "level, epsilon or delta')",
+        "tests/cli/test_share.py::test_only_a_copy_that_says_so_had_no_differential_privacy",
+    ),
+    Check(
+        "ledger/reputation:_list_refusers: nodes[name].append(verdict.node)",
+        "tests/ledger/test_reputation.py::"
+        "test_a_left_out_author_is_noted_with_the_validators_who_refused_its_update",
+    ),
 )
