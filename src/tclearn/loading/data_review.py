@@ -9,7 +9,7 @@ import json
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 
@@ -40,6 +40,9 @@ from .site_files import read_site_tables
 from .table_spec import as_scenario_keys, build_table_spec
 from .token_ids import holds_ids
 
+_ROWS_PER_VALUE_MIN: Final = 5
+"""Values that select fewer rows each, on average, can identify patients."""
+
 
 def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> None:
     """Refuse data that are not settled, and pass each remark on them to `warn` once.
@@ -67,14 +70,19 @@ def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> N
         warn(f"data: {remark}")
 
 
-def list_id_columns(data: DataSection) -> Iterator[str | None]:
-    """Yield the patient column, and each column by whose values a set is chosen row by row."""
-    yield data.patient
-    for choice, destination in (data.test, FOR_T), (data.global_rows, FOR_G):
-        for column, values in choice.items():
-            if len(values) > 1:
-                with suppress(Error):  # the review of the data reports it
-                    if np.count_nonzero(read_data(data).reserved == destination) <= len(values):
+def list_id_columns(sections: Iterable[DataSection]) -> Iterator[str | None]:
+    """Yield the patient columns, and each column that chooses a set by values of a few rows each.
+
+    Raises:
+        DataError: The data cannot be read.
+    """
+    for data in {(describe_reading(data), data.patient): data for data in sections}.values():
+        yield data.patient
+        for choice, destination in (data.test, FOR_T), (data.global_rows, FOR_G):
+            for column, values in choice.items():
+                if len(values) > 1:
+                    row_count = np.count_nonzero(read_data(data).reserved == destination)
+                    if row_count < _ROWS_PER_VALUE_MIN * len(values):
                         yield column
 
 

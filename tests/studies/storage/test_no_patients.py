@@ -237,3 +237,20 @@ def test_a_set_that_is_chosen_by_ids_is_refused(command, setting, patient):
     )
     assert (done.returncode, "a separate column" in done.stderr) == (2, True), done.stderr
     assert not Path("studies").exists()
+
+
+@pytest.mark.parametrize(("listed", "named"), [(IDS, "data.test"), ([*IDS, "MRN0"], "MRN0")])
+def test_a_repeated_or_mistyped_id_does_not_let_the_list_through(listed, named):
+    Path("t.csv").write_text(Path("t.csv").read_text().replace("MRN77002", IDS[0]))
+    data = SCENARIO["data"] | {"patient": "each-row", "test": {"mrn": listed}}
+    study = {
+        "study": "s",
+        "fidelity": "protocol",
+        "scenario": {"hospitals": 4, "data": data},
+        "question": {"kind": "rate", "of": "fork"},
+        "replications": 1,
+    }
+    write("s.yaml", study)
+    done = start("study", "s.yaml")
+    assert (done.returncode, named in done.stderr) == (2, True), done.stderr
+    assert not Path("studies").exists()
