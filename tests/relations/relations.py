@@ -8,6 +8,7 @@ import math
 import re
 from bisect import bisect_right
 from collections import Counter
+from dataclasses import replace
 from itertools import compress, pairwise
 
 import numpy as np
@@ -34,6 +35,7 @@ from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.simulation.engine.adversary_plugin import find_adversary
 from tclearn.simulation.engine.findings import Ending, Invariant
+from tclearn.studies.execution.cell import _needs_ledger
 from tclearn.studies.execution.replication import measure_trial
 from tests.support.readers import list_denied_readers
 
@@ -468,6 +470,8 @@ def protocol(played):
     if is_timed and _may_fork(played):
         return
     outcome, trial = played.outcome, build_trial(played.scenario)
+    if _needs_ledger(played.scenario):  # as in a study of halts
+        trial = replace(trial, ledger="rounds")
     agreed = run_trial(trial)
     row = measure_trial(trial, agreed)
     yield "agreement", row["agreement"], played.measures["agreement"]

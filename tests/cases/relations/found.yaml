@@ -235,3 +235,9 @@
   pieces:
     - "recall: {}"
     - "protocol: {proposal_timeout: 30 min}"
+- name: a liar whom every quorum needs gives no verdict, so no block can be recorded
+  relation: protocol
+  seed: 35990982572
+  pieces:
+    - "protocol: {quorum: 4}"
+    - "faults: [{kind: slices, hospital: hospital-1}]"
