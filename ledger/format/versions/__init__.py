@@ -12,7 +12,8 @@ its predecessor in the new terms.
     v8   tclearn 0.5.0, commit ed90b2c8
     v9   tclearn 0.6.0, commit b7dd51da
     v10  tclearn 0.7.0, commit ceaaec87
-    v11  tclearn 0.17.0
+    v11  tclearn 0.17.0, commit ebe310b98
+    v12  tclearn 0.18.0
 
 Formats 2 and 3 were never released. Source: docs/spec/ledger-format.md, versions.
 """
@@ -32,8 +33,9 @@ from .v8 import FORMAT_8
 from .v9 import FORMAT_9
 from .v10 import FORMAT_10
 from .v11 import FORMAT_11
+from .v12 import FORMAT_12
 
-CURRENT = FORMAT_11
+CURRENT = FORMAT_12
 """The format that is written."""
 FORMATS: Mapping[int, Format] = {
     version.number: version
@@ -47,6 +49,7 @@ FORMATS: Mapping[int, Format] = {
         FORMAT_9,
         FORMAT_10,
         FORMAT_11,
+        FORMAT_12,
     )
 }
 """The formats that are read, by number."""

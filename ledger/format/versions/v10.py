@@ -16,7 +16,7 @@ def _upgrade(core: Map) -> Map:
     candidate = body.get("candidate") if type(body) is dict else None
     if type(candidate) is dict and (newer_features := candidate.keys() & {"invited", "sheets"}):
         raise schema_violation("a record without features of format 11", min(newer_features))
-    return core
+    return FORMAT_11.as_now(core)
 
 
 FORMAT_10 = replace(FORMAT_11, number=10, as_now=_upgrade)

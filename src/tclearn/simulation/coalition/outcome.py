@@ -101,6 +101,8 @@ class BlockView:
     """The scores in the block's sheets, by scorer and then by author, in millionths."""
     invited: Invitation
     """The hospitals that are invited to the next round."""
+    committee: tuple[NodeId, ...]
+    """The voters that were drawn for the block; empty if all hospitals vote."""
 
 
 OnBlock: TypeAlias = Callable[[BlockView], None]
