@@ -7,7 +7,7 @@ The package is layered. Each part imports only the parts in the rows below it:
 
     source, notes      opens the file that a user names; finds settings that have no effect
     digest_defaults    keeps the digests of old scenarios when a key is added
-    voters             the rule by which a committee is drawn to vote
+    voters, capture    the rule by which a committee is drawn; the chance that attackers capture it
     overrides          applies settings from the command line or from Python to a document
     parsing            turns YAML into a document with line numbers, and explains its mistakes
     scenario           the scenario as a whole

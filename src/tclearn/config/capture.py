@@ -1,0 +1,124 @@
+"""The chance that attackers capture a committee that is drawn by lot.
+
+The number of attackers among k voters is hypergeometric, and every block has a new draw. With a
+quorum of q, k - q + 1 attackers halt a committee, 2q - k who control the network fork it, and q
+are a quorum by themselves. Elections, stake and convictions change the draw, and so the chances.
+"""
+
+import math
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from typing import Final
+
+from .scenario import Scenario
+from .schema.quorum_sets import count_quorum
+
+RISK_MAX: Final = 0.01
+"""The chance of a failed run below which `find_safe_lottery` calls a committee large enough."""
+
+LOT_ONLY: Final = "elections and stake can change these chances"
+"""The caveat that goes with every chance from this module."""
+
+
+@dataclass(frozen=True, slots=True)
+class Lottery:
+    """The draws of a run: for each block, `voters` of the `hospitals`, with equal chances."""
+
+    hospitals: int
+    voters: int
+    quorum: int
+    rounds: int
+
+    @property
+    def halting(self) -> int:
+        """The fewest voters whose silence leaves no quorum."""
+        return self.voters - self.quorum + 1
+
+    @property
+    def forking(self) -> int:
+        """The fewest voters that two quorums share; 0 if a partition alone can fork the ledger."""
+        return max(0, 2 * self.quorum - self.voters)
+
+
+@dataclass(frozen=True, slots=True)
+class Chance:
+    """The probability that attackers have enough seats for one kind of failure."""
+
+    block: float
+    """In the committee of one block."""
+    run: float
+    """In at least one committee of the run."""
+
+
+@dataclass(frozen=True, slots=True)
+class Capture:
+    """The chances of a number of attackers, who are chosen without a look at the draws."""
+
+    attackers: int
+    halt: Chance
+    """They can leave a committee without a quorum. The run includes its end block."""
+    fork: Chance
+    """They can have two blocks decided for one round, if they also control the network."""
+    quorum: Chance
+    """They are a quorum of a round's committee, and can have any model accepted."""
+
+
+def make_lottery(scenario: Scenario) -> Lottery | None:
+    """Return the draws of a scenario, or None if all hospitals vote."""
+    protocol, names = scenario.protocol, scenario.hospitals
+    if protocol.voters is None:
+        return None
+    return Lottery(len(names), protocol.voters, count_quorum(protocol, names), scenario.rounds)
+
+
+def compute_capture(lottery: Lottery, attackers: int) -> Capture:
+    """Return the chances that `attackers` hospitals capture a committee.
+
+    A crashed hospital keeps its seats, so it counts as an attacker for a halt.
+    """
+    others = lottery.hospitals - attackers
+    own_ways, other_ways = _binomials(attackers), _binomials(others)
+    ways = {
+        seats: own_ways[seats] * other_ways[lottery.voters - seats]
+        for seats in range(max(0, lottery.voters - others), min(lottery.voters, attackers) + 1)
+    }
+    total = sum(ways.values())
+
+    def reach(needed: int) -> Chance:
+        block = sum(count for seats, count in ways.items() if seats >= needed) / total
+        # This is 1 - (1 - block) ** rounds, without rounding a tiny chance to 0.
+        run = 1.0 if block == 1 else abs(math.expm1(lottery.rounds * math.log1p(-block)))
+        return Chance(block, run)
+
+    # A silent leader leaves the slot of the end block empty, and another committee is drawn.
+    halt = reach(lottery.halting)
+    led = sum(seats * count for seats, count in ways.items() if seats < lottery.halting)
+    at_end = min(1.0, halt.block / (1 - led / (lottery.voters * total)))
+    halt = replace(halt, run=halt.run + (1 - halt.run) * at_end)
+
+    fork = reach(lottery.forking) if others >= 2 else Chance(0.0, 0.0)  # one honest on each side
+    return Capture(attackers, halt, fork, reach(lottery.quorum))
+
+
+def find_safe_lottery(scenario: Scenario, attackers: int) -> Lottery | None:
+    """Return the smallest committee whose chances of a halt and a fork are both below `RISK_MAX`.
+
+    A rule is applied to each size, and a stated `quorum` keeps its share of the seats. Returns None
+    if no size is enough, not even all hospitals.
+    """
+    protocol, names = scenario.protocol, scenario.hospitals
+    for voters in range(1, len(names) + 1):
+        if protocol.quorum is None:
+            quorum = count_quorum(protocol.model_copy(update={"voters": voters}), names)
+        else:
+            quorum = math.ceil(protocol.quorum * voters / (protocol.voters or len(names)))
+        lottery = Lottery(len(names), voters, quorum, scenario.rounds)
+        capture = compute_capture(lottery, attackers)
+        if max(capture.halt.run, capture.fork.run) < RISK_MAX:
+            return lottery
+    return None
+
+
+@lru_cache(maxsize=4)
+def _binomials(count: int) -> tuple[int, ...]:
+    return tuple(math.comb(count, chosen) for chosen in range(count + 1))

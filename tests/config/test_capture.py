@@ -1,0 +1,81 @@
+"""The chance of capture by lot, against SciPy and against all draws of small coalitions."""
+
+from itertools import combinations, product
+
+import pytest
+from scipy.stats import hypergeom
+
+from tclearn.config.capture import Lottery, compute_capture, find_safe_lottery, make_lottery
+from tests.support.trust_scenarios import scenario as scenario_of
+
+
+@pytest.mark.parametrize(
+    ("hospitals", "voters", "quorum", "attackers"),
+    [(100, 10, 7, 10), (20, 7, 5, 5), (20, 8, 5, 9), (1000, 301, 201, 90), (9, 1, 1, 2)],
+)
+def test_the_chances_are_hypergeometric_tails(hospitals, voters, quorum, attackers):
+    capture = compute_capture(Lottery(hospitals, voters, quorum, 30), attackers)
+    seats = hypergeom(hospitals, attackers, voters)
+    assert capture.halt.block == pytest.approx(seats.sf(voters - quorum), rel=1e-9, abs=0)
+    for chance, needed in (capture.fork, 2 * quorum - voters), (capture.quorum, quorum):
+        block = seats.sf(needed - 1)
+        assert chance.block == pytest.approx(block, rel=1e-9, abs=0)
+        run = sum(block * (1 - block) ** before for before in range(30))
+        assert chance.run == pytest.approx(run, rel=1e-9, abs=0)
+
+
+def can_fork(committee, liars, quorum):
+    quorums = [set(members) for members in combinations(committee, quorum)]
+    return any(one & other <= liars for one, other in product(quorums, repeat=2))
+
+
+@pytest.mark.parametrize("voters", range(1, 6))
+def test_the_chances_equal_a_count_of_all_committees_and_leaders(voters):
+    committees = [set(members) for members in combinations(range(5), voters)]
+    for quorum, attackers in product(range(1, voters + 1), range(6)):
+        liars = set(range(attackers))
+        halts = [len(committee - liars) < quorum for committee in committees]
+        forks = [attackers <= 3 and can_fork(committee, liars, quorum) for committee in committees]
+        owned = [len(committee & liars) >= quorum for committee in committees]
+
+        # After two rounds, draws go on until a live committee has an honest leader.
+        leaders = [
+            "halt" if halted else "again" if leader in liars else "end"
+            for committee, halted in zip(committees, halts, strict=True)
+            for leader in committee
+        ]
+        ends = leaders.count("end") / (len(leaders) - leaders.count("again"))
+        share = {
+            name: sum(map(any, product(flags, repeat=2))) / len(committees) ** 2
+            for name, flags in (("halt", halts), ("fork", forks), ("quorum", owned))
+        }
+
+        capture = compute_capture(Lottery(5, voters, quorum, 2), attackers)
+        assert capture.halt.block == pytest.approx(sum(halts) / len(committees))
+        assert capture.halt.run == pytest.approx(1 - (1 - share["halt"]) * ends)
+        assert capture.fork.run == pytest.approx(share["fork"])
+        assert capture.quorum.run == pytest.approx(share["quorum"])
+
+
+def test_a_scenario_counts_its_rule_among_the_voters():
+    assert make_lottery(scenario_of(hospitals=20)) is None
+    for protocol, quorum in ({}, 7), ({"rule": "majority"}, 6), ({"quorum": 9}, 9):
+        scenario = scenario_of(hospitals=20, rounds=3, protocol={"voters": 10, **protocol})
+        assert make_lottery(scenario) == Lottery(20, 10, quorum, 3)
+
+
+@pytest.mark.parametrize(("attackers", "voters"), [(0, 1), (10, 25), (20, 55), (33, 100)])
+def test_the_smallest_safe_committee_is_the_first_below_one_percent(attackers, voters):
+    scenario = scenario_of(hospitals=100, rounds=200, protocol={"voters": 10})
+    risks = {k: hypergeom.sf(k - (2 * k // 3 + 1), 100, attackers, k) for k in range(1, 101)}
+    assert min(k for k, risk in risks.items() if 1 - (1 - risk) ** 201 < 0.01) == voters
+    assert find_safe_lottery(scenario, attackers) == Lottery(100, voters, 2 * voters // 3 + 1, 200)
+
+
+def test_no_committee_is_safe_against_a_third():
+    assert find_safe_lottery(scenario_of(hospitals=30, protocol={"voters": 7}), 11) is None
+
+
+def test_a_stated_quorum_keeps_its_share_of_a_larger_committee():
+    scenario = scenario_of(hospitals=40, rounds=200, protocol={"voters": 4, "quorum": 3})
+    assert find_safe_lottery(scenario, 2) == Lottery(40, 8, 6, 200)
