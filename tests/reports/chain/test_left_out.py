@@ -69,3 +69,10 @@ def test_the_updates_that_a_leader_hides_are_marked(tmp_path):
     settings = ["faults=[{kind: hide, hospital: 1}]", "rounds=1"]
     page = run_page(tclearn.run(SCENARIO, tmp_path / "run", settings=settings, workers=1))
     assert page.annotations.left_out == {1: {f"hospital-{number}" for number in (2, 3, 4, 5)}}
+
+
+def test_an_update_that_was_still_in_training_is_marked(tmp_path):
+    settings = ["faults=[{kind: slow, hospital: 4, factor: 30000}]"]
+    page = run_page(tclearn.run(SCENARIO, tmp_path / "run", settings=settings, workers=1))
+    labels = read_labels(draw_chain(page.picture, page.annotations))
+    assert labels == {(1, "hospital-4"): "left out*", (2, "hospital-4"): "left out*"}

@@ -50,7 +50,7 @@ def _find_left_out(run: RunResult, tree: ChainTree) -> dict[int, set[str]]:
     if len(tree.branches) > 1:
         return {}  # the table of updates does not tell the branches apart
     try:
-        updates = run.updates
+        updates, rounds = run.updates, run.rounds
     except ReportError:
         return {}  # the run was stopped before it wrote its tables
 
@@ -60,7 +60,13 @@ def _find_left_out(run: RunResult, tree: ChainTree) -> dict[int, set[str]]:
     is_missing = (updates["fate"] == "left-out") & updates["slot"].isin(model_slots)
     is_refused = (updates["fate"] == "left-out") & (updates["refused_count"] > 0)
     left_out = updates[is_missing | is_refused | (updates["fate"] == "outranked")]
-    return {int(str(slot)): set(rows["hospital"]) for slot, rows in left_out.groupby("slot")}
+    authors = {int(str(slot)): set(rows["hospital"]) for slot, rows in left_out.groupby("slot")}
+
+    # An update that was still in training when its slot ended is not in that table.
+    for height, late in zip(rounds["height"], rounds.get("late", ()), strict=False):
+        if height in model_slots and isinstance(late, str) and late:
+            authors.setdefault(height, set()).update(late.split())
+    return authors
 
 
 def _find_open_slot(
