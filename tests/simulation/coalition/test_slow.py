@@ -2,6 +2,7 @@
 
 import pytest
 
+import tclearn
 from tclearn.config.errors import ScenarioError
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.timeouts import find_short_timeouts
@@ -55,8 +56,50 @@ def test_an_update_that_outlasts_the_wait_is_late_unless_the_advised_timeouts_ar
     assert [fault.acted for fault in outcome.accounts.faults] == [True]
 
     advice = find_short_timeouts(scenario, found_coalition(scenario))
+    assert list(advice) == ["protocol.proposal_timeout"]
     patient = load("factor: 3000", *(f"{key}={needed} us" for key, needed in advice.items()))
     assert full_outcome(patient).model == full_outcome(load("")).model != outcome.model
+
+
+@pytest.mark.parametrize(
+    "setting", ["protocol=scp", "protocol=pbft", "training.pipeline=true", "protocol.voters=4"]
+)
+def test_half_of_the_hospitals_lose_only_the_rounds_that_they_lead(setting):
+    stragglers = ("hospital-3", "hospital-4", "hospital-6")
+    fault = "faults=[{kind: slow, hospital: [3, 4, 6], factor: 30000}]"
+    outcome = full_outcome(load("", fault, "hospitals=6", "rounds=5", "validation=none", setting))
+    rows = [row for row in outcome.rounds if row.ends_round]
+    assert len(rows) == 5
+    for row in rows:
+        if row.loss is None:
+            assert row.late == stragglers
+            assert row.authors == ("hospital-1", "hospital-2", "hospital-5")
+        else:
+            assert set(row.loss.hospitals) < set(stragglers)
+    assert any(row.loss is None for row in rows)
+
+
+def test_the_extra_time_lapses_with_its_slot_and_counts_only_until_then():
+    outcome = full_outcome(load("factor: 30000, until_round: 1"))
+    first, second = (row for row in outcome.rounds if row.ends_round)
+    assert (first.late, second.late) == (("hospital-4",), ())
+    assert "hospital-4" in second.authors
+    assert list_training_us(outcome)[-1] == pytest.approx(first.decided_us, rel=0.1)
+
+
+def test_a_straggler_scores_the_updates_of_the_others(tmp_path):
+    rule = tmp_path / "rule.py"
+    rule.write_text(
+        "def score(updates, patients, round):\n    return 1\n"
+        "def combine(updates, faulty, round):\n"
+        "    assert len(round.scorers) == 4\n    return updates.mean(0)\n",
+        "utf-8",
+    )
+    combination = {"scoring": str(rule), "rules": [str(rule)], "declared_faulty": 0}
+    faults = [{"kind": "slow", "hospital": [3, 4], "factor": 30000}]
+    settings = {"combination": combination, "faults": faults, "validation": "none"}
+    run = tclearn.run(SCENARIO, tmp_path / "run", settings=settings, allow_code=True, workers=1)
+    assert list(run.rounds["type"]).count("accepted") == 2
 
 
 @pytest.mark.parametrize("factor", ["0", "-1", ".inf"])
