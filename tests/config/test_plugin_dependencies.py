@@ -153,7 +153,9 @@ def test_a_resumed_study_computes_again_the_cells_whose_modules_changed(write, t
 def test_a_threshold_is_resumed_only_with_its_own_modules(write, tmp_path):
     def measure():
         with allowed():
-            return describe_measurement(load(str(tmp_path / "s.yaml")), "5 %", None, quick=True)
+            return describe_measurement(
+                load(str(tmp_path / "s.yaml")), "5 %", None, None, quick=True
+            )
 
     out = tmp_path / "out"
     write(f"out/{RECORD_FILE}", json.dumps(measure()))

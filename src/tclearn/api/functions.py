@@ -179,6 +179,7 @@ def threshold(
     *,
     margin: float = 3,
     seeds: int | None = None,
+    attackers: int | None = None,
     quick: bool = False,
     settings: "lazy.Settings" = (),
     seed: int | None = None,
@@ -199,6 +200,8 @@ def threshold(
             free number is used, unless `resume` is true.
         margin: The tolerated drop of the score on T, in points.
         seeds: The training runs behind each mean score; by default 5 to 80, as needed.
+        attackers: The only number of hospitals that attack the model; by default, one is added
+            at a time.
         quick: Give a provisional answer from a few attacks and runs.
         settings: See `run`.
         seed: Replaces the scenario's seed.
@@ -231,7 +234,9 @@ def threshold(
     place = None if out is None else Path(out)
     request = Request(scenario, place, settings, seed, data, roles, workers, resume)
     with library_call(allow_code=allow_code):
-        return measure_tolerance_of_source(request, scheduler, margin, seeds, quick=quick)
+        return measure_tolerance_of_source(
+            request, scheduler, margin, seeds, attackers, quick=quick
+        )
 
 
 def load_run(directory: str | Path) -> "lazy.RunResult":

@@ -180,7 +180,13 @@ def run_study_from_source(
 
 
 def measure_tolerance_of_source(
-    request: Request, scheduler: Scheduler | None, margin: float, seeds: int | None, *, quick: bool
+    request: Request,
+    scheduler: Scheduler | None,
+    margin: float,
+    seeds: int | None,
+    attackers: int | None,
+    *,
+    quick: bool,
 ) -> "FaultTolerance":
     """Measure a scenario's fault thresholds. `tclearn.threshold` describes the arguments."""
     from tclearn.studies.threshold.measuring import default_folder, measure_tolerance
@@ -201,6 +207,7 @@ def measure_tolerance_of_source(
                 out,
                 margin=margin,
                 seeds=seeds,
+                attackers=attackers,
                 quick=quick,
                 notes=notes,
                 resume=request.resume,

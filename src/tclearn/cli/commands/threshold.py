@@ -48,6 +48,10 @@ def threshold(
             help="Training runs per mean score; by default 5 to 80, as needed.",
         ),
     ] = None,
+    attackers: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Attack the model with only this number of hospitals."),
+    ] = None,
     quick: Annotated[
         bool, typer.Option("--quick", help="Give a provisional answer from a few attacks and runs.")
     ] = False,
@@ -98,6 +102,7 @@ def threshold(
         command="threshold",
         margin=None if margin == _MARGIN else margin,
         seeds=seeds,
+        attackers=attackers,
         quick=quick,
         workers=workers,
         engine=None if engine == "local" else engine,
@@ -115,6 +120,7 @@ def threshold(
                 out,
                 margin=margin,
                 seeds=seeds,
+                attackers=attackers,
                 quick=quick,
                 notes=notes,
                 resume=resume,

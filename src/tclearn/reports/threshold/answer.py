@@ -26,9 +26,16 @@ def state_answer(rows: Mapping[str, Tolerance], size: int, scores: ModelScores |
     if not model.certainty.has_number:
         return f"{state_ledger(rows, size)}; the model's threshold is unknown{state_harms(scores)}"
     verb = "tolerates" if model.certainty.is_settled else "may tolerate"
-    of_model = f"the model's {name_metric(scores)} {verb} {word_tolerated(model)}"
+    tolerated = word_tolerated(model)
+    if model.attackers is not None:
+        tolerated = plural(model.attackers, "attacker")
+        if model.breaks is not None:
+            verb = "may not tolerate" if model.may_tolerate_break else "does not tolerate"
+    of_model = f"the model's {name_metric(scores)} {verb} {tolerated}"
     least, most = model.tolerated_here or (0, 0)
-    if least != most:  # a bare range or bound reads as that of the score
+    if (
+        least != most and model.attackers is None
+    ):  # a bare range or bound reads as that of the score
         is_one = least == 1 and model.certainty is Certainty.LOWER_BOUND
         of_model += " attacker" if is_one else " attackers"
     harms = state_harms(scores, "but" if model.tolerated else "and")
@@ -66,6 +73,8 @@ def word_tolerated(row: Tolerance) -> str:
     """The tolerated number, such as `none`, `2`, `at least 2` or `1 to 3`."""
     if not row.certainty.has_number:
         return "unknown"
+    if row.attackers is not None:
+        return str(row.tolerated or "unknown")
     least, most = row.tolerated_here or (row.tolerated, row.tolerated)
     if row.certainty is Certainty.LOWER_BOUND:
         return f"at least {least}"
@@ -113,6 +122,8 @@ def tabulate_attackers(rows: Mapping[str, Tolerance], scores: ModelScores | None
         return bad(failures) if failures else intact, (*spans(_word_loss(count, scores)), harms)
 
     counts = {*filter(None, notable), *breaks.values()}
+    if model.attackers is not None:
+        counts = {model.attackers}
     lines = []
     for cells, (first, *others) in groupby(range(min(counts), max(counts) + 1), word_row):
         lines.append((f"{first} to {others[-1]}" if others else str(first), *cells))
@@ -129,8 +140,8 @@ def tabulate_attackers(rows: Mapping[str, Tolerance], scores: ModelScores | None
 def _word_loss(count: int, scores: ModelScores | None) -> Text:
     if scores is None or count < 1:
         return "not measured"
-    if count <= len(scores.drops):
-        return _word_drop(scores.drops[count - 1], scores)
+    if (drop := scores.find_drop(count)) is not None:
+        return _word_drop(drop, scores)
     poison = scores.poison_at_limit
     if poison is not None and len(poison.hospitals) == count:
         return f"by poison alone, {strip_styles(_word_drop(poison, scores))}"

@@ -1,6 +1,7 @@
 """The opening figure of a threshold report: the test score against the number of attackers."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from math import inf
 from typing import Final
 
@@ -22,7 +23,10 @@ def chart_scores(facts: ToleranceFacts) -> LineChart | None:
     if scores is None or scores.honest is None or size < 1:
         return None
     if scores.drops:
-        lines = [_draw_worst(scores.honest, scores), *_draw_defence(facts, scores.metric)]
+        worst = _draw_worst(scores.honest, scores)
+        if facts.thresholds["model"].attackers is not None:  # a line would cover other numbers
+            worst = replace(worst, look="points")
+        lines = [worst, *_draw_defence(facts, scores.metric)]
     else:
         lines = [*_draw_each_attack(scores.honest, scores)]
     if not lines:

@@ -253,7 +253,7 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     certain = [row for row in rows.values() if not row.may_tolerate_break]
     if any(row.breaks == 1 or breaks_below_third(row, size) for row in certain):
         return Verdict("bad", answer, reason)
-    is_settled = all(row.certainty.is_settled for row in rows.values())
+    is_settled = all(row.certainty.is_settled and not row.attackers for row in rows.values())
     if is_unfinished or not is_settled or state_harms(facts.scores):
         return Verdict("unsure", answer, reason)
     return Verdict("good", answer, reason)
@@ -283,6 +283,10 @@ def _chart_thresholds(facts: ToleranceFacts) -> GridChart:
 
 def _make_cell(row: Tolerance, count: int) -> GridCell | None:
     """The outcome with `count` attackers; None if the search stopped before that number."""
+    if row.attackers is not None:
+        is_known = row.certainty.is_settled
+        cell = GridCell(has_failed=row.breaks is not None if is_known else None)
+        return cell if count == row.attackers else None
     least, most = row.tolerated_here or (row.tolerated, row.tolerated)
     if row.breaks is not None and count >= row.breaks:
         return GridCell(has_failed=None if row.may_tolerate_break else True)

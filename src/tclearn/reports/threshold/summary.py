@@ -61,8 +61,7 @@ def _summarise_attacks(result: _Result) -> Iterator[tuple[str, str]]:
     model = result.thresholds["model"]
     if scores is None:
         return
-    if model.breaks and model.breaks <= len(scores.drops):
-        drop = scores.drops[model.breaks - 1]
+    if model.breaks and (drop := scores.find_drop(model.breaks)) is not None:
         attack = describe_attack(drop)
         verb = "may break" if model.may_tolerate_break else "breaks"
         yield "attack", f"the model {verb} with {plural(model.breaks, 'attacker')}: {attack}"

@@ -84,8 +84,7 @@ def name_failure(name: str, row: Tolerance) -> str:
 
 def _name_model_attack(model: Tolerance, scores: ModelScores | None) -> tuple[str, str]:
     """The attacks that broke the model and their hospitals, in words; empty if none did."""
-    drops = () if scores is None else scores.drops
-    breaking = next((drop for drop in drops if len(drop.hospitals) == model.breaks), None)
+    breaking = None if scores is None else scores.find_drop(model.breaks)
     labels = [model.attack] if breaking is None else group_attackers(breaking)
     attackers = list_hospitals(model.hospitals) if breaking is None else name_attackers(breaking)
     return ", ".join(word_attack(label) for label in labels if label), attackers
@@ -128,6 +127,8 @@ def _describe_repeat(
 
 def describe_extent(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
     """Yield why runs are missing, if any are."""
+    if (count := result.thresholds["model"].attackers) is not None:
+        yield "attackers", f"the model was attacked by {count}, and by no other number"
     if result.quick:
         yield "quick", "--quick tries few attacks and runs, so it may miss worse ones"
     if result.extent == "stopped":
@@ -175,7 +176,7 @@ def compare_with_third(
     undecided = [
         name_failure(name, row).rstrip("*")
         for name, row in thresholds.items()
-        if not row.certainty.is_settled
+        if not row.certainty.is_settled or row.attackers is not None
     ]
     if undecided:
         condition = "With fewer than one third of the hospitals attacking"
@@ -278,7 +279,7 @@ def _describe_breaks(tolerance: Tolerance, size: int | None) -> str:
         return _EMPTY
     least, most = tolerance.tolerated_here or (None, None)
     if tolerance.breaks is None:
-        return "never" if least == most else "not found"
+        return "never" if least == most and tolerance.attackers is None else "not found"
     doubt = "?" if tolerance.may_tolerate_break else ""
     share = f" ({percent_of_one(tolerance.breaks / size, 0)})" if size else ""
     return f"{tolerance.breaks}{doubt}{share}"

@@ -50,7 +50,7 @@ def find_threshold_and_harms(
     harms: ShownHarms = ()
     model = find_threshold(rivals)
     while count := model.tolerance.tolerated:
-        winner = model.attacks[count - 1]
+        winner = next(plan for plan in model.attacks if len(plan.hospitals) == count)
         harms = measure_harms(winner, model.scores.seeds)
         new_rivals = [
             plan

@@ -30,7 +30,7 @@ FORK_FOLDER: Final = "fork"
 
 
 def describe_measurement(
-    scenario: Scenario, margin: str, seeds: int | None, *, quick: bool
+    scenario: Scenario, margin: str, seeds: int | None, attackers: int | None, *, quick: bool
 ) -> dict[str, Any]:
     """Return the content of `RECORD_FILE`. Files count by their contents, not by their paths."""
     with checkpoints_unchanged():
@@ -40,6 +40,7 @@ def describe_measurement(
         "environment": software_versions("learning"),
         "margin": float(margin.removesuffix("%")),
         "seeds": seeds,
+        "attackers": attackers,
         "quick": quick,
         "scenario": identity.hex(),
         "imports": dependencies,
@@ -75,7 +76,7 @@ class ThresholdDirectory(ResultDirectory):
                 what = "another scenario, seed or input file"
             elif key.startswith("imports."):
                 what = f"another version of the module {name.removeprefix('imports.')}"
-            elif key in ("seeds", "quick"):
+            elif key in ("seeds", "attackers", "quick"):
                 what = f"another choice of --{key}"
             return f"a threshold that was measured with {what}"
         return Fit.EQUAL

@@ -113,6 +113,9 @@ class Tolerance:
     """The scenario in which ``tclearn run`` shows the failure, relative to the result's folder."""
     seed: int | None = None
     """The seed of `scenario_file` or, without one, of a consensus-only run that failed."""
+    attackers: int | None = None
+    """For the model, the only number of attackers that was tried, with ``--attackers``. Each of
+    `tolerated` and `breaks` is then this number or None, and says nothing about other numbers."""
 
     @property
     def certainty(self) -> Certainty:
@@ -120,7 +123,7 @@ class Tolerance:
         equals_theory = self.theory is not None and self.breaks == self.theory
         least, most = self.tolerated_here or (0, 0)
         applies = {
-            Certainty.UNMEASURED: self.tolerated is None and self.breaks is None,
+            Certainty.UNMEASURED: {self.tolerated, self.breaks, self.attackers} == {None},
             Certainty.CONTRADICTED: self.contradicted,
             Certainty.MARGIN_TOO_WIDE: self.margin_too_wide,
             Certainty.UNTESTED: self.untested is not None,
@@ -133,7 +136,14 @@ class Tolerance:
     @property
     def may_tolerate_break(self) -> bool:
         """Whether the runs leave open that `breaks` attackers are tolerated after all."""
+        if self.attackers is not None:
+            return self.breaks is not None and not self.decided
         return self.breaks in (self.tolerated_here or ())
+
+    @property
+    def breaks_at_once(self) -> bool:
+        """Whether the first number that was tried caused the failure, so no attack can lower it."""
+        return self.breaks == (self.attackers or 1)
 
     def with_note(self, note: str) -> Self:
         """Return a copy whose note also states the limit `note`, unless that is empty."""
@@ -282,7 +292,7 @@ class ModelScores:
     """The mean scores under the attacks of `drops`, by attack and number of attackers."""
     drops: tuple[ScoreDrop, ...] = ()
     """The drop with one attacker, with two, and so on, perhaps beyond the threshold; empty if none
-    was recorded."""
+    was recorded. With ``--attackers``, only the drop with that number."""
     tried: tuple[str, ...] = ()
     """The attacks among which the worst were chosen."""
     tried_alone: tuple[str, ...] = ()
@@ -313,6 +323,10 @@ class ModelScores:
     tolerates."""
     delay: Delay | None = None
     """If silent leaders break the model, the harm that they still do in a longer run."""
+
+    def find_drop(self, count: int | None) -> ScoreDrop | None:
+        """Return the drop with `count` attackers; None if it was not measured."""
+        return next((drop for drop in self.drops if len(drop.hospitals) == count), None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
