@@ -43,7 +43,8 @@ def test_the_covering_set_holds_every_feature_and_every_allowed_pair():
         *allowed_pairs()
     }
     used = {feature for setting in SETTINGS.values() for feature in setting.features}
-    assert FEATURES.keys() - used == {"gpu", "layer bounds", "own check", "stolen key"}
+    unused = {"authority", "declared trust", "gpu", "layer bounds", "own check", "stolen key"}
+    assert FEATURES.keys() - used == unused
 
 
 @pytest.mark.slow

@@ -57,6 +57,7 @@ from tclearn.ledger.format.block import (
 )
 from tclearn.ledger.format.body import Candidate, candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate, UpdateEntry
+from tclearn.ledger.format.committee import VoterRule
 from tclearn.ledger.format.genesis import (
     KEYS_FROM_SEED,
     WITNESS_ALGORITHM,
@@ -88,6 +89,7 @@ from tclearn.ledger.format.versions.format import Format
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import LedgerWriter
+from tclearn.ledger.voters import draw_voters, trust_in
 
 SECOND_US = 1_000_000
 LAUNCH = Launch(sha256(b"nonce"), sha256(b"sources"), {"forge": "1"})
@@ -184,6 +186,9 @@ class Forge:
     label: str = "forge"
     format: Format = CURRENT
     launch: Launch = LAUNCH
+    voter_rule: VoterRule | None = None
+    """If voters are drawn, call `follow` after each block."""
+    committee: tuple[NodeId, ...] = ()
     nodes: tuple[NodeId, ...] = ()
     keys: dict[NodeId, PrivateKey] = field(default_factory=dict)
     witness_keys: dict[NodeId, PrivateKey] = field(default_factory=dict)
@@ -209,6 +214,9 @@ class Forge:
             for node in self.nodes
         }
         self.quorum_sets = dict.fromkeys(self.nodes, self.quorum_set(self.nodes))
+        if (rule := self.voter_rule) is not None:
+            self.committee = draw_voters(rule, 1, self.nodes)
+            self.quorum_sets = trust_in(self.committee, rule, self.nodes)
 
     def member(self, node: NodeId, number: int = 1) -> Member:
         """Make a node's keys for a join or a key change; `number` 0 gives a founder's keys."""
@@ -224,6 +232,7 @@ class Forge:
         members = state.members
         self.nodes = tuple(members.nodes)
         self.quorum_sets = dict(members.quorum_sets)
+        self.committee = members.committee
         self.keys = self.keys | {  # a new dict, which copies of this forge don't share
             node: key
             for node, key in self.brought.items()
@@ -233,7 +242,7 @@ class Forge:
     @property
     def voters(self) -> tuple[NodeId, ...]:
         """The first nodes, as many as the first node's quorum threshold requires."""
-        return self.nodes[: self.quorum_sets[self.nodes[0]].threshold]
+        return (self.committee or self.nodes)[: self.quorum_sets[self.nodes[0]].threshold]
 
     @property
     def run(self) -> Digest:
@@ -267,6 +276,7 @@ class Forge:
                 ),
             ),
             model=model_file(model_bytes(0)),
+            voters=self.voter_rule,
         )
         return in_format(founding_core(genesis), self.format)
 
@@ -458,6 +468,8 @@ class Forge:
             make = self.accepted if number % 2 else self.rejected
             blocks.append(make(state, model_bytes(number)))
             state = grow(state, blocks[-1])
+            if self.committee:
+                self.follow(state)
         blocks.append(self.end(state))
         return blocks
 

@@ -127,7 +127,9 @@ CHOICES = {
         "search": Setting("protection: {aggregation: masking, search: {}}", ("masking", "search")),
         "he-threshold": Setting("protection: {aggregation: he-threshold}", ("encryption",)),
     },
-    "transport": _either("sealed-files", "protection: {transport: hybrid, trust: B}"),
+    "transport": _either(
+        "sealed-files", "protection: {transport: hybrid, trust: B}", "secret files"
+    ),
     "privacy": {
         "no-privacy": Setting(),
         "dp-sgd": Setting(
@@ -149,20 +151,22 @@ CHOICES = {
         "withdrawals": Setting("withdraw: [{patients: 5 %, from_round: 3}]", ("withdrawals",)),
         "unlearning": Setting(
             f"{{withdraw: [{{patients: 10 %, from_round: 2}}], {_notices(('unlearn', 2))}}}",
-            ("withdrawals",),
+            ("withdrawals", "requests"),
         ),
-        "dropped-rows": Setting(_notices(("withdraw", 3)), ("dropped rows",)),
+        "dropped-rows": Setting(_notices(("withdraw", 3)), ("dropped rows", "requests")),
     },
     "members": {
         "fixed-members": Setting(),
         "join": Setting(
-            "notices: [{kind: join, hospital: hospital-3, from_round: 2}]", ("membership",)
+            "notices: [{kind: join, hospital: hospital-3, from_round: 2}]",
+            ("membership", "requests"),
         ),
         "leave": Setting(
-            "notices: [{kind: leave, hospital: hospital-3, from_round: 3}]", ("membership",)
+            "notices: [{kind: leave, hospital: hospital-3, from_round: 3}]",
+            ("membership", "requests"),
         ),
-        "new-key": Setting(_notices(("rotate", 2)), ("new key",)),
-        "opinion": Setting(_notices(("opinion", 2), ("roll-back", 3))),
+        "new-key": Setting(_notices(("rotate", 2)), ("new key", "requests")),
+        "opinion": Setting(_notices(("opinion", 2), ("roll-back", 3)), ("requests",)),
     },
     "review": _either("review", "review: {reviewers: 2, every: 2}", "review"),
     "recall": _either("recall", "recall: {}", "recall"),
@@ -172,6 +176,10 @@ CHOICES = {
         "pbft": Setting("protocol: {name: pbft}"),
         "majority": Setting("protocol: {rule: majority}", ("other quorums",)),
         "quorum-size": Setting("protocol: {quorum: 4}", ("other quorums", "fixed quorum")),
+        # The table cannot say that privacy with voters needs `fedavg`.
+        "voters": Setting(
+            "{protocol: {voters: 4}, training: {scheme: fedavg}}", ("voters", "fedavg")
+        ),
     },
 }
 SETTINGS = {name: each for settings in CHOICES.values() for name, each in settings.items()}

@@ -2,7 +2,7 @@
 
 from tclearn.config.faults import Bias, Collude, Hide, IgnoreConsent, Poison, Slow
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.voters import first_quorum_sets
 
 from ..engine.network import can_lose
 
@@ -11,7 +11,7 @@ def unsupported_reason(scenario: Scenario) -> str | None:
     """Return the part of a scenario that needs more than learning; None if there is none."""
     protocol = scenario.protocol
     # If hospitals trust different others, the same verdicts can justify both outcomes.
-    is_trust_alike = len(set(declared_quorum_sets(protocol, scenario.founders).values())) == 1
+    is_trust_alike = len(set(first_quorum_sets(scenario).values())) == 1
     if protocol.name == "authority" or not is_trust_alike:
         return "protocol: these quorum sets need more than a count of verdicts"
     if scenario.makes_keys:
