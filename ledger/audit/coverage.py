@@ -71,7 +71,12 @@ _NOT_CHECKED = {
     ),
     Level.L2: "The model files were not compared with the chain.",
 }
-GENERAL_LIMITS = frozenset({_POISON, _OPERATOR_KEYS, describe_stated(ALL_RESULTS)})
+FORGERY_LIMITS: Mapping[str, str] = {
+    _SEED_KEYS: "Whoever ran the simulation, or guesses its seed, could forge any signature.",
+    _OPERATOR_KEYS: "Whoever ran the simulation could have forged any signature.",
+}
+"""A short form of the caveats on who has the keys."""
+GENERAL_LIMITS = frozenset({*FORGERY_LIMITS, describe_stated(ALL_RESULTS)})
 """The caveats that say nothing about a particular ledger."""
 USUAL_LIMITS: Mapping[str, str] = {
     NOT_JUDGED: "scores and training (--level L5)",
@@ -80,7 +85,7 @@ USUAL_LIMITS: Mapping[str, str] = {
     NOT_REPLAYED: "training (--level L5)",
     NOT_CONFIRMED: "the scores and training that could not be recomputed",
     _NO_ANCHOR: "a replaced ledger (--anchor)",
-    _SEED_KEYS: "forgery with a guessed seed",
+    _POISON: "poisoned models",
 }
 """A short form of each caveat that many audits have, the most important first."""
 _COVERAGE_GAPS: Mapping[str, Callable[[Coverage], int | None]] = {

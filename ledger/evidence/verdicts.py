@@ -42,8 +42,8 @@ def find_contradiction(verdict: VerdictSeal, core: Core) -> str | None:
             if threshold is None and core.slot == 1:
                 threshold = 0  # no model has been accepted that could set a threshold
             if threshold is not None and score >= threshold:
-                reaches = f"which reaches {format_score(threshold)}"
-                return f"rejects a score on {set_name} of {format_score(score)}, {reaches}"
+                needed = f"although it needs only {format_score(threshold)}"
+                return f"rejects a score on {set_name} of {format_score(score)}, {needed}"
     return None
 
 

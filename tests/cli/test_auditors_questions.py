@@ -59,8 +59,15 @@ def show(run, *words):
 
 
 def test_an_outvoted_liar_leaves_the_ledger_intact(lied):
-    last_line = "INVALID: the ledger is intact, and convicts hospital-4"
+    last_line = "INVALID: the ledger is intact, but fails to record the misconduct of hospital-4"
     assert conclude(lied) == (1, last_line, ["misconduct"])
+
+
+def test_the_findings_behind_a_conviction_are_listed_only_with_verbose(lied):
+    brief, full = (called("audit", lied, *flags)[1] for flags in ((), ("--verbose",)))
+    assert "hospital-4 is convicted" in brief
+    assert "(FALSE_VERDICT)" in brief
+    assert ("00000000.seg" in brief, "00000000.seg" in full) == (False, True)
 
 
 @pytest.mark.parametrize("pattern", ["ledger/hospital-2/*.seg", "blobs/sha256/*/*"])

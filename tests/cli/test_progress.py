@@ -48,7 +48,7 @@ def test_the_bar_of_a_run_counts_rounds_and_then_names_the_baselines(monkeypatch
     monkeypatch.setattr(bar, "SILENCE_MAX_S", 0)
     monkeypatch.setattr(bar, "write_stderr", said.append)
     monkeypatch.setattr("tclearn.cli.run_progress.round_line", lambda *_, **__: "a round")
-    with showing_run(load("fedavg", ["rounds=4"]), quiet=False) as shown:
+    with showing_run(load("fedavg", ["rounds=4"]), quiet=False, verbose=True) as shown:
         said.clear()
         block = {"type": RecordType.ACCEPTED, "global_score": None, "decided_us": 0}
         for height, round_count in ((5, 2), (9, 4), (10, 4)):  # as with masks

@@ -63,7 +63,8 @@ def test_a_program_reads_one_object(tmp_path: Path) -> None:
 def test_two_disjoint_quorums_are_shown_and_fail(tmp_path: Path) -> None:
     done = tclearn("quorums", nodes(tmp_path, split=True), cwd=tmp_path)
     assert done.returncode == 1
-    assert "Two quorums are disjoint" in done.stdout
+    assert done.stdout.count("Two quorums are disjoint") == 1
+    assert "happened" not in done.stdout
     assert "  Ahus, Bergen\n  Cork, Derry\n" in done.stdout
 
 

@@ -8,12 +8,13 @@ from dataclasses import replace
 import pytest
 
 from tclearn import load_run
+from tclearn.cli.run_progress import showing_run
 from tclearn.formatting.parts import strip_styles
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import load
 from tclearn.reports.console.rounds import OTHER_BRANCH, opening_lines, round_line
-from tclearn.reports.console.run import ONE_BRANCH, run_output
+from tclearn.reports.console.run import run_output
 from tclearn.simulation.coalition.outcome import RoundRow
 from tclearn.simulation.runs.reading.results import RunResult
 from tests.support.program import one_object, summary, tclearn, unwrapped
@@ -154,6 +155,51 @@ def test_a_stalled_run_gives_its_reason_once(tmp_path):
     assert "on each side" not in text
 
 
+def test_a_stalled_run_joins_the_blocks_that_repeat_each_other(tmp_path):
+    stall = "faults: [{kind: bias, hospital: [1, 2], verdict: reject}]"
+    (tmp_path / "small.yaml").write_text(SMALL + stall)
+    text = tclearn("run", "small.yaml", "--out", "r", cwd=tmp_path, variables=SCREEN).stdout
+    last_height = load_run(tmp_path / "r").rounds["height"].max()
+    assert last_height > 10
+    # The two models have equal verdicts, and keep their lines.
+    assert [label for label, _ in read_blocks(text)] == ["rejected", "rejected", "postponed"]
+    assert f"blocks 4 to {last_height}," in text
+    assert len(text.splitlines()) <= 36
+
+
+@pytest.mark.parametrize(
+    ("verbose", "printed"),
+    [(False, ["1", "2 to 3", "4", "5", "6", "7 to 8"]), (True, [*"12345678"])],
+)
+def test_only_neighbouring_blocks_with_one_cause_share_a_line(capsys, verbose, printed):
+    with showing_run(load("quickstart"), quiet=False, verbose=verbose) as progress:
+        for height, cause in enumerate("aaabbaaa", 1):
+            block = height, RecordType.REJECTED, "x", (), None, None, 0, {}, 4, 0, cause
+            progress.round(RoundRow(*block, round_count=height + 1, ends_round=True))
+    found = re.findall(r"^ +(\d) |blocks (\d to \d)", capsys.readouterr().out, re.MULTILINE)
+    assert ["".join(groups) for groups in found] == printed
+
+
+def test_poison_that_the_median_removes_gets_no_share_and_no_violation(tmp_path):
+    more = (
+        "training: {scheme: fedavg, baselines: none}\ncombination: {rules: [median]}\n"
+        "faults: [{kind: poison, hospital: 2, attack: sign-flip, factor: 1000}]"
+    )
+    answers = read_answers(run_small(tmp_path, more))
+    assert summary(tmp_path / "r")["verdicts"]["containment"]["verdict"] == "violated"
+    assert "%" not in answers["attack"]
+    assert "invariants" not in answers
+
+
+@pytest.mark.parametrize(
+    ("settings", "has_reason"),
+    [([], True), (["protocol={name: authority, authority: hospital-1}"], False)],
+)
+def test_a_ledger_that_cannot_fork_because_all_must_agree_says_so(settings, has_reason):
+    _, limits, *_ = opening_lines(load("honest", ["hospitals=3", *settings]))
+    assert ("because all must agree" in strip_styles(limits.text)) == has_reason
+
+
 def read_blocks(text):
     """The label and the proposer in the last row of each height."""
     rows = re.findall(r"^ +(\d+)   (\S+) +(\S+)", text, re.MULTILINE)
@@ -169,7 +215,7 @@ def test_the_table_of_a_fork_ends_with_the_scored_branch(tmp_path, slow):
     expected = [(row.type, row.proposer) if row.proposer else ("empty", "-") for row in scored]
     assert read_blocks(text)[: len(expected)] == expected
     assert (OTHER_BRANCH in text) == (slow == 3)
-    assert f"\n{ONE_BRANCH}\n\nledger " in text
+    assert "The results are those of the branch of hospital-3.\n\nledger " in text
     assert "ran a second node" in read_answers(text)["attack"]
 
 
@@ -234,7 +280,7 @@ def test_a_resumption_that_was_interrupted_at_once_claims_no_result(demo):
 
 def test_a_false_rejection_gets_no_needed_score(tmp_path):
     text = run_small(tmp_path, "faults: [{kind: bias, hospital: 4, verdict: reject}]")
-    assert "3 of 4 accept; 1 reject: they claim a low score locally\n" in text
+    assert "3 of 4 accept; 1 reject without a failing score" in unwrapped(text)
     assert "reject: below" not in text
 
 

@@ -164,7 +164,7 @@ def test_every_path_of_a_finding_can_be_given_to_a_program(
 ) -> None:
     moved = tmp_path / "a run; of mine"
     shutil.move(scene.run, moved)
-    show(audit_command(moved))
+    show(audit_command(moved, verbose=True))
     printed = capsys.readouterr().out
     found = re.search(r"""first in ('[^']*'|"[^"]*"), block""", printed)
     assert found is not None

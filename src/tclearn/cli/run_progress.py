@@ -8,7 +8,13 @@ from tclearn.cli_toolkit.bar import Bar, progress_bar
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import percent, seconds
 from tclearn.formatting.parts import Paragraph, bold, unsure
-from tclearn.reports.console.rounds import OTHER_BRANCH, opening_lines, round_line
+from tclearn.reports.console.rounds import (
+    OTHER_BRANCH,
+    opening_lines,
+    repeats_block,
+    repeats_line,
+    round_line,
+)
 from tclearn.simulation.coalition.baselines import watching_baselines
 from tclearn.simulation.coalition.ticker import watching_time
 
@@ -31,6 +37,8 @@ class RunProgress:
         self._description = "loading torch and the data"
         self._last_block = "no block yet"
         self._height = 0
+        self._alike: list[RoundRow] = []
+        """The last block that was printed, and then those that repeat it and wait for one line."""
         self._round_count = 0
         self._draw()
 
@@ -52,6 +60,9 @@ class RunProgress:
     def round(self, row: "RoundRow") -> None:
         """Show a block that was added to the ledger."""
         self.introduce()
+        is_repeat = bool(self._alike) and repeats_block(row, self._alike[-1], self._scenario)
+        if not is_repeat:
+            self.print_repeats()
         if row.height <= self._height:
             self._bar.tell(Paragraph(bold(OTHER_BRANCH)))
         self._height = row.height
@@ -60,8 +71,17 @@ class RunProgress:
         self._round_count = row.round_count
         self.time(row.decided_us)
         every = -(-self._scenario.rounds // LINE_COUNT_MAX)
-        if row.height % every == 0 or row.type.value == "rejected":
+        if is_repeat:
+            self._alike.append(row)
+        elif row.height % every == 0 or row.type.value == "rejected":
             self._bar.tell(round_line(row, self._scenario, verbose=self._verbose))
+            self._alike = [] if self._verbose else [row]
+
+    def print_repeats(self) -> None:
+        """Print the line of the blocks that only repeat the last printed one, if there are any."""
+        if repeats := self._alike[1:]:
+            self._bar.tell(repeats_line(repeats, self._scenario))
+        self._alike = []
 
     def time(self, now_us: int) -> None:
         """Show the simulated time, which advances even while no block is decided."""
@@ -76,6 +96,7 @@ class RunProgress:
 
     def warn(self, warning: str) -> None:
         """Print a warning above the bar."""
+        self.print_repeats()
         self._bar.tell(Paragraph(unsure(warning)))
 
     def _draw(self) -> None:
@@ -89,5 +110,8 @@ def showing_run(scenario: Scenario, *, quiet: bool, verbose: bool = False) -> It
     with progress_bar(remaining=True, on_stdout=True, hidden=quiet) as bar:
         progress = RunProgress(bar, scenario, verbose=verbose)
         with watching_baselines(progress.baselines), watching_time(progress.time):
-            yield progress
+            try:
+                yield progress
+            finally:
+                progress.print_repeats()
         progress.introduce()  # a run may have decided no block

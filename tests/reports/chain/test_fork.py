@@ -17,7 +17,7 @@ from tclearn.reports.chain.fork import chart_fork, describe_quorums, read_fork
 from tclearn.reports.charts.chart import OverlapChart, OverlapSide
 from tclearn.reports.charts.palette import colour_of
 from tclearn.reports.comparison_report import comparison_page
-from tclearn.reports.console.run import ONE_BRANCH, counterexample, run_output
+from tclearn.reports.console.run import counterexample, run_output
 from tclearn.reports.drawing import svg
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.shared_report import shared_page
@@ -55,7 +55,7 @@ def read_opening(run):
 def test_the_summary_opens_with_the_two_quorums(split_by):
     run = split_by(3)
     assert read_opening(run).startswith(
-        f"{ONE_BRANCH} "
+        "The ledger forked. The results are those of the branch of hospital-1. "
         "ledger forked at block 1: on each side, 3 Byzantine hospitals and 2 honest hospitals"
         " make a quorum of 5"
     )

@@ -12,7 +12,8 @@ CASES = {
     "hospital-2 poisoned round 2; the update was rejected": [
         f"faults=[{POISON}, {{kind: crash, hospital: 4, at: 0 s}}]"
     ],
-    "hospital-2 poisoned round 2; the update was part of a model that was rolled back": [
+    "hospital-2 poisoned round 2; "
+    "the update was among the inputs of a model that was rolled back": [
         f"faults=[{POISON}]",
         "validation.checks=[]",
         "notices=[{kind: roll-back, hospital: 1, from_round: 4, reason: worse}]",
@@ -24,7 +25,8 @@ CASES = {
     "hospital-4 sent 2 poisoned updates; the ledger forked, so the outcome may differ by branch": [
         "faults=[{kind: split}, {kind: poison, hospital: 4, attack: sign-flip}]"
     ],
-    "hospital-2 poisoned rounds 1, 2, 3 and 4; all 4 updates became part of the model": [
+    "hospital-2 poisoned rounds 1, 2, 3 and 4; "
+    "all 4 updates were among the inputs of an accepted model": [
         f"faults=[{POISON}]",
         "validation.checks=[]",
         "training.scheme=fedavg",

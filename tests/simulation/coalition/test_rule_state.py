@@ -158,11 +158,11 @@ def test_a_reader_of_the_models_gets_updates_from_a_state_or_a_sole_weight(
     ("rule", "hospital", "ending"),
     [
         ("mine.py", 3, "was dropped by the rules"),
-        ("mine.py", 4, "had 33.3 % of the weight"),
-        ("mean", 4, "became part of the model"),
+        ("mine.py", 4, "was among the inputs of an accepted model"),
+        ("mean", 4, "was among the inputs of an accepted model"),
     ],
 )
-def test_a_run_says_what_weight_the_poison_had_if_its_rule_reports_any(
+def test_a_run_says_that_the_poison_was_dropped_if_its_rule_gave_it_no_weight(
     scenario, tmp_path, rule, hospital, ending
 ):
     faults = [{"kind": "poison", "attack": "zeros", "hospital": hospital}]

@@ -76,6 +76,16 @@ def test_a_run_that_was_moved_is_replayed_with_the_data_where_they_are(
     assert beside.data.files[""] == tmp_path / "sent" / "ward.csv"
 
 
+@pytest.mark.slow
+def test_changed_data_are_not_called_missing(made: Path, tmp_path: Path) -> None:
+    run = moved(made, tmp_path)
+    changed = tmp_path / "sent" / "ward.csv"
+    changed.write_bytes((made / "ward.csv").read_bytes() + b"\n")
+    reason = audit_by_replay(run, "L4").unchecked[0]
+    assert f"{changed} differs" in reason
+    assert "not found" not in reason
+
+
 def test_no_other_file_is_read_in_the_place_of_the_data(made: Path, tmp_path: Path) -> None:
     run = moved(made, tmp_path)
     secret = tmp_path / "sent" / "ward.csv"

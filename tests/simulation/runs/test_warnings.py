@@ -158,10 +158,12 @@ def test_a_ruined_model_is_named_in_the_summary_and_on_the_page(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
     assert "warning the final model's balanced accuracy" in unwrapped(done.stdout)
     (warning,) = api.load_run(tmp_path / "run").facts.warnings
-    assert "clearly worse than the first model" in warning
+    assert "clearly worse than the model before round 1" in warning
     assert "clearly worse than the mean of the hospitals training alone" in warning
     tclearn("report", "run", "--out", "page.html", cwd=tmp_path)
-    assert "clearly worse than the first model" in (tmp_path / "page.html").read_text("utf-8")
+    assert "clearly worse than the model before round 1" in (tmp_path / "page.html").read_text(
+        "utf-8"
+    )
 
 
 @pytest.mark.parametrize(

@@ -17,8 +17,9 @@ from .tables import PoisonedBlocks, Row, RunTables
 class UpdateFate(StrEnum):
     """What happened to an update. Each value completes the sentence "the update was ..."."""
 
-    ACCEPTED = "part of an accepted model"
-    WITHDRAWN = "part of a model that was rolled back"
+    ACCEPTED = "among the inputs of an accepted model"
+    """A rule such as the median may still have removed its effect."""
+    WITHDRAWN = "among the inputs of a model that was rolled back"
     REJECTED = "rejected"
     DROPPED = "dropped by the rules"
     LEFT_OUT = "left out"
@@ -50,9 +51,6 @@ class PoisonOutcome:
     updates: tuple[PoisonedUpdate, ...]
     accepted_blocks: PoisonedBlocks
     """The accepted models that include a poisoned update."""
-    weight_share: float
-    """The poisoned updates' share of the aggregation weight in accepted models; 0 if not
-    recorded."""
 
 
 def trace_poison(tables: RunTables, chain: ChainFacts) -> PoisonOutcome:
@@ -60,7 +58,6 @@ def trace_poison(tables: RunTables, chain: ChainFacts) -> PoisonOutcome:
     return PoisonOutcome(
         tuple(_trace_update(row, tables, chain) for row in tables.updates if row["poisoned"]),
         tables.find_poisoned_blocks(RecordType.ACCEPTED),
-        _find_weight_share(tables),
     )
 
 
@@ -92,11 +89,3 @@ def _find_fate(update: Row, chain: ChainFacts, *, is_decided: bool) -> UpdateFat
     if update["fate"] == "rejected":
         return UpdateFate.REJECTED
     return UpdateFate.LEFT_OUT if is_decided else UpdateFate.UNDECIDED
-
-
-def _find_weight_share(tables: RunTables) -> float:
-    # An empty cell is NaN, and a stored run may lack the column.
-    weighted = (row for row in tables.updates if row.get("weight", 0) > 0)
-    accepted = [row for row in weighted if row["fate"] == "accepted"]
-    poisoned = sum(row["weight"] for row in accepted if row["poisoned"])
-    return float(poisoned and poisoned / sum(row["weight"] for row in accepted))

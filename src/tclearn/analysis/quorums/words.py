@@ -35,7 +35,8 @@ def describe_analysis(report: QuorumAnalysis) -> list[str]:
     core = len(report.core)
     lines.append(_describe_minimum("The smallest quorum has", report.quorum, core, names))
     lines.append(_describe_smallest(report.blocking, core, names, _HALT))
-    lines.extend(_describe_splits(report, report.splitting, report.splitting_whole, names))
+    if report.splitting.upper != 0:  # otherwise the line on disjoint quorums has said it all
+        lines.extend(_describe_splits(report, report.splitting, report.splitting_whole, names))
     lines.append(_describe_top_tier(report, names))
     lines.append(_describe_family("Minimal quorums", report.quorums, names))
     lines.append(_describe_family("Minimal blocking sets", report.blocking_sets, names))
@@ -227,7 +228,8 @@ def _describe_smallest(minimum: Minimum, count: int, names: Names, effect: str) 
     if minimum.members is None:
         return f"Fewer than {minimum.lower} cannot {effect}; the exact number is undecided."
     if not minimum.members:
-        return f"No node has to act to {effect}: it has happened already."
+        # Only a splitting set can be empty, because a network without a quorum has its own line.
+        return "Two quorums are disjoint, so the network can fork even if no node lies."
     share = percent_of_one(len(minimum.members) / count, 0)
     who = f"{len(minimum.members)} of these {count} ({share}) can {effect}"
     example = _join_names(minimum.members, names)

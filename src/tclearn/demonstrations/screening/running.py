@@ -46,7 +46,7 @@ def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str,
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         raise ScenarioError(
-            f"the data of {run} were not found; restore them to their original path"
+            f"the data of {run} are missing or changed; restore them to their original path"
         )
     cohort = split_as_recorded(with_files, source.chain.genesis)
     cut_off = recorded_cut_off(reference)

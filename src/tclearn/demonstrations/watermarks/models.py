@@ -169,7 +169,7 @@ def _choose_marking_rows(
     """
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:
-        raise MarkError(f"the data of {run} were not found, and watermarking needs them")
+        raise MarkError(f"watermarking needs the data of {run}, which are missing or changed")
     # These rows are without the patients of the section `withdraw`, but notices come on top.
     cohort = split_as_recorded(with_files, end.genesis)
     if scenario.privacy is not None:

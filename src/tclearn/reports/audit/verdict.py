@@ -60,7 +60,9 @@ def write_audit_headline(report: AuditReport) -> str:
 
 
 def _describe_misconduct(report: AuditReport) -> str:
-    names = join_names(report.convicted, _NAMES_MAX)
-    if is_intact(report):
-        return f"the ledger is intact, and convicts {names}"
-    return f"signatures convict {names}"
+    if not is_intact(report):
+        return f"signatures convict {join_names(report.convicted, _NAMES_MAX)}"
+    # Misconduct that the ledger has recorded is no finding, and leaves it valid.
+    culprits = {name for finding in report.findings for name in finding.culprits}
+    names = join_names([name for name in report.convicted if name in culprits], _NAMES_MAX)
+    return f"the ledger is intact, but fails to record the misconduct of {names}"

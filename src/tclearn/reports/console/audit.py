@@ -13,7 +13,7 @@ from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.audit.causes import list_causes
-from tclearn.ledger.audit.coverage import GENERAL_LIMITS, USUAL_LIMITS
+from tclearn.ledger.audit.coverage import FORGERY_LIMITS, GENERAL_LIMITS, USUAL_LIMITS
 from tclearn.ledger.audit.summary import PRIVACY_KEY
 from tclearn.ledger.codes import Cause, Code
 from tclearn.ledger.errors import Violation
@@ -115,8 +115,8 @@ def _brief_parts(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
 
     limits = [limit for limit in report.limits if limit not in GENERAL_LIMITS]
     if unchecked := [words for limit, words in USUAL_LIMITS.items() if limit in limits]:
-        yield Paragraph((bold("Not checked:"), f" {'; '.join(unchecked)}."))
-    yield Paragraph("Any ledger can hold poison, and its operator has all keys: see --verbose.")
+        yield Paragraph((bold("Not checked"), f" (see --verbose): {'; '.join(unchecked)}."))
+    yield from (Paragraph(FORGERY_LIMITS[key]) for key in report.limits if key in FORGERY_LIMITS)
     lists = {
         "also note:": [limit for limit in limits if limit not in USUAL_LIMITS],
         "incomplete because:": list(report.incomplete_because),
@@ -141,6 +141,7 @@ def _list_findings(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
         is_score = finding.code in _SCORE_CODES and (finding.signer, finding.height) in scores
         if (
             is_score
+            or finding.conviction is not None
             or finding.file in model_files
             or (is_later and finding.code.cause is Cause.DAMAGE)
         ):

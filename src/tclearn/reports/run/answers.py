@@ -188,6 +188,8 @@ def _describe_invariants(scenario: Scenario, facts: Summary) -> Iterator[Text]:
     for name, invariant in facts.verdicts.items():
         if invariant.verdict == Status.HELD and invariant.as_expected:
             continue
+        if name == Invariant.CONTAINMENT and invariant.expected == Status.ANY:
+            continue  # the line on the attack tells where the poison went
         reasons.append(invariant.reason)
         line: tuple[str | Span, ...] = f"{name} ", colour_status(invariant.verdict)
         if written.get(name, Status.ANY) != Status.ANY:

@@ -90,7 +90,7 @@ def _list_better_models(
     first = from_bytes(spec, coalition.first_model.file)
     alone = (on_test.baselines or {}).get("local", ())
     alternatives = {
-        "the first model": [tally(spec, first, comparison.samples, comparison.score)],
+        "the model before round 1": [tally(spec, first, comparison.samples, comparison.score)],
         "the mean of the hospitals training alone": [baseline.tallies for baseline in alone],
     }
     for name, models in alternatives.items():

@@ -25,12 +25,12 @@ class IncomparableError(Exception):
 
 
 class DataNotFoundError(IncomparableError):
-    """The data of a run are in none of the places where they are looked for."""
+    """The data of a run are missing or changed wherever they are looked for."""
 
-    def __init__(self, files: str) -> None:
-        self.problem = f"the data were not found ({files})"
+    def __init__(self, problem: str) -> None:
+        self.problem = problem
         """The message without its advice."""
-        super().__init__(f"{self.problem}; give their path with --data")
+        super().__init__(f"{problem}; give the path of the original data with --data")
 
 
 def check_scenario(scenario: Scenario, genesis: Genesis) -> None:

@@ -143,8 +143,9 @@ def describe_rival(gain: Gain) -> str:
 
 def gain_rows(gain: Gain) -> Lines:
     """Yield the line on the mean gain, and one on the single sites, which a mean can hide."""
-    is_mean = gain.sites and gain.total.joining.answer != "cannot tell"
-    yield "gain", ("over all test patients, " if is_mean else "") + describe_gain(gain)
+    # An R² or an AUROC within sites is not on the scale of that of the whole test set.
+    is_within_sites = gain.sites and gain.total.joining.gain is not None
+    yield "gain", ("on average within sites, " if is_within_sites else "") + describe_gain(gain)
     count = gain.trained_counts.get(_find_rival(gain), gain.hospital_count)
     if count < gain.hospital_count:
         yield Detail(
