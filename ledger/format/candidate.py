@@ -11,7 +11,7 @@ from typing import Annotated
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from .committee import NOBODY, Invitation, Sheet
+from .committee import NOBODY, SHEET, Invitation, Sheet
 from .data_blocks import DataStatement
 from .guide import GuidedStep
 from .model import ModelFile
@@ -77,7 +77,7 @@ class ModelCandidate:
     aggregated."""
     guide: GuidedStep | None = None
     """The length of the guided step (`ledger.format.guide`); None if the genesis has no guide."""
-    sheets: tuple[Annotated[Sheet, list], ...] = ()
+    sheets: tuple[Annotated[Sheet, SHEET], ...] = ()
     """The scores that the rules were given, sorted by scorer."""
     invited: Invitation = NOBODY
     """The hospitals that the rules have chosen for the next round."""

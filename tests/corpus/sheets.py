@@ -9,7 +9,7 @@ from dataclasses import replace
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import UpdateEntry
-from tclearn.ledger.format.committee import NOBODY, SCORE_MAX, Invitation, Sheet
+from tclearn.ledger.format.committee import NOBODY, SCORE_MAX, Invitation, Sheet, pack_scores
 from tests.support.forge import Forge, grow, model_bytes, start
 
 from .attacks import H1, H2, H3, H4, STRANGER, Attack, Scene, resealed
@@ -19,14 +19,14 @@ from .selection import listing
 ALL = (H1, H2, H3, H4)
 
 
-def scored(forge, state, authors=ALL, scorers=ALL, invited=NOBODY, score=7):
+def scored(forge, state, authors=ALL, scorers=ALL, invited=NOBODY, score=7.0):
     """A model whose every update has the same score in every sheet."""
     return replace(
         forge.model(state, model_bytes(state.accepted_count + 1)),
         scheme="fedavg",
         updates=tuple(UpdateEntry(author, sha256(author.encode()), 90) for author in authors),
         submitted=listing(dict.fromkeys(authors)),
-        sheets=tuple(Sheet(scorer, (score,) * len(authors)) for scorer in scorers),
+        sheets=tuple(Sheet(scorer, pack_scores([score] * len(authors))) for scorer in scorers),
         invited=invited,
     )
 
@@ -74,7 +74,9 @@ SHEETS: Mapping[str, tuple[Attack, str]] = {
     "sheet_twice": (recorded(scorers=(H1, H1, H2, H3)), "BAD_SCHEMA h1 2"),
     "sheet_of_a_stranger": (recorded(scorers=(*ALL, STRANGER)), "BAD_SUBMITTED h1 2"),
     "sheet_too_short": (recorded(edit=_with_a_short_sheet), "BAD_SUBMITTED h1 2"),
-    "sheet_with_a_huge_score": (recorded(score=SCORE_MAX + 1), "BAD_SCHEMA h1 2"),
+    "sheet_with_the_lowest_score": (recorded(score=-SCORE_MAX), ""),
+    "sheet_with_a_huge_score": (recorded(score=SCORE_MAX * 1.0000002), "BAD_SCHEMA h1 2"),
+    "sheet_with_nan": (recorded(score=float("nan")), "BAD_SCHEMA h1 2"),
     "sheets_without_a_list_of_updates": (
         recorded(edit=lambda model: replace(model, submitted=())),
         "BAD_SUBMITTED h1 2",

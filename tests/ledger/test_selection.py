@@ -9,17 +9,31 @@ import pytest
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.ledger.format.candidate import ModelCandidate, Submission, UpdateEntry
+from tclearn.ledger.format.committee import Invitation
 from tclearn.ledger.format.selection import ComparisonRule, SelectionRule
-from tclearn.ledger.selection import find_outranked, has_enough_authors
+from tclearn.ledger.format.versions import CURRENT, FORMATS
+from tclearn.ledger.selection import count_drawn, find_outranked, has_enough_authors
 
 RULE = SelectionRule(leave_out=None, decay_ppm=0, tolerance=100)
 
 
-def chain_of(names, *, excluded="", quorum_sets=None, selection=RULE, comparison=None):
+def chain_of(
+    names,
+    *,
+    excluded="",
+    quorum_sets=None,
+    selection=RULE,
+    comparison=None,
+    invited="",
+    version=CURRENT,
+):
     """What `has_enough_authors` reads of a chain."""
     same = QuorumSet(2 * len(names) // 3 + 1, tuple(names), ())
     return SimpleNamespace(
-        genesis=SimpleNamespace(selection=selection, comparison=comparison, guide=None),
+        genesis=SimpleNamespace(
+            selection=selection, comparison=comparison, guide=None, format=version
+        ),
+        invited=Invitation(trainers=tuple(invited)),
         contributors=frozenset(names) - frozenset(excluded),
         excluded=frozenset(excluded),
         members=SimpleNamespace(quorum_sets=quorum_sets or dict.fromkeys(names, same)),
@@ -29,6 +43,28 @@ def chain_of(names, *, excluded="", quorum_sets=None, selection=RULE, comparison
 def fewest_authors(state):
     names = sorted(state.contributors)
     return min(k for k in range(1, len(names) + 1) if has_enough_authors(state, set(names[:k])))
+
+
+@pytest.mark.parametrize(
+    ("invited", "excluded", "drawn_count", "fewest"),
+    [
+        ("", "", 10, 7),
+        ("a", "", 3, 3),
+        ("abcd", "", 4, 4),
+        ("abcdefghi", "", 9, 7),
+        ("abcd", "d", 3, 3),
+        ("a", "a", 9, 7),
+    ],
+)
+def test_the_minimum_follows_the_number_that_an_invitation_draws(
+    invited, excluded, drawn_count, fewest
+):
+    keys = {"selection": None, "comparison": ComparisonRule(3), "excluded": excluded}
+    state = chain_of("abcdefghij", invited=invited, **keys)
+    place_count = len(state.contributors)
+    assert (count_drawn(state, place_count), fewest_authors(state)) == (drawn_count, fewest)
+    earlier = chain_of("abcdefghij", invited=invited, version=FORMATS[11], **keys)
+    assert (count_drawn(earlier, place_count), fewest_authors(earlier)) == (place_count, 7)
 
 
 @pytest.mark.parametrize("seed", range(30))

@@ -23,10 +23,13 @@ from tclearn.ledger.format.block import (
     decode_block,
     encode_block,
 )
+from tclearn.ledger.format.body import BODY
+from tclearn.ledger.format.committee import Sheet
 from tclearn.ledger.format.notice import Action, OpinionNotice, QualityNotice, membership
 from tclearn.ledger.format.versions import CURRENT, FORMATS
 from tclearn.ledger.state import ChainState
 from tests.corpus.attacks import put_blob, whole, write_segment
+from tests.corpus.sheets import scored
 from tests.support.campaign import tries
 from tests.support.forge import Forge, grow, model_bytes, start
 
@@ -198,7 +201,7 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
         (6, {"body_unreleased": "a6157697b80ae6f6"}, "without environment or draft mark"),
         *(
             (number, {"body_candidate": {key: []}}, "without features of format 11")
-            for number in FORMATS.keys() - {1, 11}  # format 1 has its own list of keys
+            for number in FORMATS.keys() - {1, 11, 12}  # format 1 has its own list of keys
             for key in ("sheets", "invited")
         ),
         (7, {"body_selection": {"clips": True}}, "without features of format 8"),
@@ -217,6 +220,37 @@ def test_a_format_has_no_features_of_another(
 ) -> None:
     with pytest.raises(Violation, match=message):
         decode_block(_relabelled(Forge(format=FORMATS[number]), **changes))
+
+
+@pytest.mark.parametrize(
+    ("number", "stored", "scores"),
+    [
+        (11, [-(10**12), 250_001], (-1e6, 0.250001)),
+        (11, [10**12 + 1], None),
+        (12, [0xBE80_0000, 1, 0], (-0.25, 2**-149, 0)),
+        (12, [0x8000_0000], None),  # minus zero
+        (12, [0x7F80_0000], None),  # infinity
+        (12, [-250_000], None),
+        (12, [2**32], None),
+    ],
+)
+def test_a_sheet_has_the_scores_of_its_format(number, stored, scores) -> None:
+    forge = Forge()
+    state = start(forge.genesis())
+    model = replace(scored(forge, state), sheets=(Sheet(forge.voters[0], (0,)),))
+    block = forge.seal(forge.core(state, RecordType.ACCEPTED, model), accepting=forge.voters)
+    parts = decode(encode_block(block))
+    core = decode(parts["core"]) | {"version": number}
+    core["body"]["candidate"]["sheets"][0][1] = stored
+    payload = encode(parts | {"core": encode(core)})
+    if scores is None:
+        with pytest.raises(Violation, match="BAD_SCHEMA"):
+            decode_block(payload)
+        return
+    block, _ = decode_block(payload)
+    (sheet,) = block.core.body.sheets
+    assert (sheet.scores, list(sheet.stored), encode_block(block)) == (scores, stored, payload)
+    assert encode(BODY.write(block.core.body)) == encode(core["body"])
 
 
 @pytest.mark.parametrize("number", [5, 6])

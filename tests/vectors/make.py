@@ -74,7 +74,7 @@ from tclearn.ledger.format.block import (
 from tclearn.ledger.format.body import CANDIDATE, Candidate, candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import Pledge
-from tclearn.ledger.format.committee import Sheet
+from tclearn.ledger.format.committee import Sheet, pack_scores
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.launch import LAUNCH
 from tclearn.ledger.format.norm import ProofFile, encode_proof_file
@@ -427,7 +427,7 @@ def preimages(forge: Forge, chain: Sequence[Block]) -> Iterator[dict[str, Any]]:
     scored = model.core.body
     assert isinstance(scored, ModelCandidate)
     place = launch, model.core.slot, model.core.prev, scored.base
-    signed = sheet_attestation(*place, scored.entries, Sheet(first, (-250_000,)))
+    signed = sheet_attestation(*place, scored.entries, Sheet(first, pack_scores([-0.25])))
     yield entry("score sheet", signed.node, signed.label, signed.fields)
     fields: list[Value] = [launch, first, key.algorithm, key.public_key.raw]
     possession = entry("possession of a voting key", first, POSSESSION_LABEL, fields)

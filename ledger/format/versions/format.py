@@ -61,3 +61,5 @@ class Format:
     """Whether one hospital leads all slots of a masked round."""
     rekeys_after_losses: bool = True
     """Whether a rejected model, or a round lost before its collection, can make new keys due."""
+    draws_only_invited: bool = True
+    """Whether a short invitation of trainers shortens the draw; otherwise others fill it."""

@@ -1,5 +1,7 @@
 """Who learns of score sheets: observers, receivers of a shared copy, and readers of the ledger."""
 
+import json
+
 import pytest
 
 import tclearn
@@ -48,22 +50,28 @@ def count_scores(folder):
 
 
 def test_each_score_of_another_hospital_counts_once(folder):
-    # Four hospitals score four updates, and then two do. Each also gives two verdicts.
+    # Four hospitals score four updates, and then two score three. Each also gives two verdicts.
     eavesdropper, first, auditor = count_scores(folder)
-    assert (eavesdropper, first) == (24 + 8, 20 + 6)
-    assert 6 <= auditor - 24 <= 8  # a block needs the verdicts of a quorum
+    assert (eavesdropper, first) == (22 + 8, 18 + 6)
+    assert 6 <= auditor - 22 <= 8  # a block needs the verdicts of a quorum
 
 
 def test_encryption_hides_sheets_from_the_network_but_not_in_the_ledger(tmp_path):
     protection = {"transport": "hybrid", "trust": "B"}
     eavesdropper, _, auditor = count_scores(run(tmp_path, protection=protection))
     assert eavesdropper == 0
-    assert 6 <= auditor - 24 <= 8
+    assert 6 <= auditor - 22 <= 8
 
 
 def test_a_shared_copy_warns_of_the_scores(folder, tmp_path):
     warnings = tclearn.share(folder, tmp_path / "copy").warnings
     assert sum("local validation set" in warning for warning in warnings) == 1
+
+
+def test_json_has_the_scores_as_numbers(folder):
+    block = json.loads(called("ledger", "show", folder, "2", "--json")[1])
+    sheets = block["core"]["body"]["candidate"]["sheets"]
+    assert sheets == [["hospital-2", [0.5] * 3], ["hospital-4", [0.5] * 3]]
 
 
 def test_the_ledger_and_the_report_show_who_scored_and_who_is_invited(folder, tmp_path):

@@ -8,6 +8,7 @@ from tclearn.analysis.replay.rounding import (
     Assessment,
     Gap,
     SetRounding,
+    grade_sheet,
     grade_verdict,
     measure_rounding,
 )
@@ -17,6 +18,20 @@ from tclearn.fl.models.model import ModelSpec, shapes
 ON_G = {"global": 899_990, "global-min": 900_000}
 PASSED_G = ON_G | {"global": 900_010}
 ON_L = {"local": 950_000, "local-min": 800_000}
+
+
+@pytest.mark.parametrize("unit", [1e-20, 1, 1e20])
+@pytest.mark.parametrize(
+    ("signed", "graded"),
+    [
+        ((0, 2.0001, 3, 1e9), (Gap.ROUNDING, 1)),
+        ((0.0001, 2, 3, 1e9), (Gap.ROUNDING, 0)),
+        ((0, 2, 3, 1e9 + 64), (Gap.ROUNDING, 3)),
+        ((0, 2, 3.001, 1e9 + 64), (Gap.LARGE, 2)),
+    ],
+)
+def test_a_sheet_is_graded_in_its_own_unit_and_a_huge_score_excuses_no_other(unit, signed, graded):
+    assert grade_sheet(np.multiply(signed, unit), np.multiply((0, 2, 3, 1e9), unit)) == graded
 
 
 def verdict(reason, scores):

@@ -9,7 +9,6 @@ from tclearn.config.errors import DataMismatchError, ScenarioError
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.format.committee import SCORE_MAX
 from tclearn.loading.scenario import parse
 from tclearn.reports.chain.blocks import read_blocks
 from tclearn.simulation.coalition.bootstrap import bootstrap
@@ -86,8 +85,8 @@ def test_false_scores_favour_all_poisoners_in_the_rounds_of_the_fault(scenario, 
     lying = scenario(poison(2, "sign-flip"), poison(4, "zeros", false_scores=True, until_round=1))
     run(lying, tmp_path / "run")
     first, second = read_sheets(tmp_path / "run")
-    assert first.pop("hospital-4") == (-SCORE_MAX, SCORE_MAX, -SCORE_MAX, SCORE_MAX)
-    assert all(-(10**7) < min(row) <= max(row) < 0 for row in (*first.values(), *second.values()))
+    assert first.pop("hospital-4") == (-np.float32(1e30), np.float32(1e30)) * 2
+    assert all(-10 < min(row) <= max(row) < 0 for row in (*first.values(), *second.values()))
     outcome = learned(lying)
     assert sha256(outcome.model) == read_candidates(tmp_path / "run")[-1].model.file
     hospitals = outcome.accounts.hospitals
@@ -100,7 +99,7 @@ def test_a_custom_lie_is_the_same_at_both_fidelities_and_after_a_kill(scenario, 
     sheets = read_sheets(tmp_path / "whole")
     lies = [by_scorer[name] for by_scorer in sheets for name in ("hospital-3", "hospital-4")]
     assert len(set(lies)) == 6
-    assert {tuple(score // 10**6 for score in lie) for lie in lies} == {(0, 0, 2, 2)}
+    assert {tuple(score // 1 for score in lie) for lie in lies} == {(0, 0, 2, 2)}
     assert sha256(learned(lying).model) == read_candidates(tmp_path / "whole")[-1].model.file
     assert resume(tmp_path / "killed").summary["chain_head"] == whole.summary["chain_head"]
 

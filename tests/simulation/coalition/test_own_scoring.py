@@ -2,13 +2,13 @@
 
 import json
 
+import numpy as np
 import pytest
 import torch
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.models.model import as_tensors
-from tclearn.ledger.format.committee import SCORE_MAX
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
@@ -73,7 +73,7 @@ def score(updates, patients, round, factor):
     labels = [as_tensors(coalition.plan.model, share.local)[1] for share in coalition.cohort.shares]
     expected = [2 * int(own.sum()) + number / 10 for number, own in enumerate(labels, 1)]
     for model in list_candidates(made):
-        scores = torch.tensor([sheet.scores for sheet in model.sheets]) / 1e6
+        scores = torch.tensor([sheet.scores for sheet in model.sheets])
         assert torch.allclose(scores, torch.tensor(expected)[:, None].expand(7, 7))
 
 
@@ -95,21 +95,80 @@ def combine(updates, faulty, round):
     ]
 
 
-def test_no_score_stops_a_run(scenario):
-    scores = "[float(text) for text in ('nan', '-inf', 'inf', '1e30', '-1e30', '0.25', '0')]"
-    (model, _) = list_candidates(scenario(f"def score(u, p, r): return {scores}\n{MEAN}"))
-    low, high = -SCORE_MAX, SCORE_MAX
-    assert model.sheets[0].scores == (low, low, high, high, low, 250_000, 0)
+HIGHEST = float(np.float32(1e30))
 
 
-@pytest.mark.parametrize("invited", [["hospital-7"], [f"hospital-{n}" for n in (1, 3, 5, 6, 7)]])
-def test_invited_trainers_come_first_in_a_draw_that_keeps_its_size(scenario, invited):
-    keys = {"rounds": 4, "combination": {"scoring": "none"}}
-    models = list_candidates(scenario(inviting(f"trainers={invited}"), keys, fraction="40 %"))
+@pytest.mark.parametrize(
+    ("given", "stored"),
+    [
+        ("nan -inf inf 1e300 -2e30 0.25 -0", [*(HIGHEST * s for s in (-1, -1, 1, 1, -1)), 0.25, 0]),
+        ("nan 1 2 3 4 nan 5", [1 - 2**-24, 1, 2, 3, 4, 1 - 2**-24, 5]),
+        ("nan 0 1 1 1 1 1", [-(2**-149), 0, 1, 1, 1, 1, 1]),
+        ("nan " * 7, [0] * 7),
+    ],
+)
+def test_no_score_stops_a_run_and_nan_is_just_below_the_lowest(scenario, given, stored):
+    code = f"def score(u, p, r): return list(map(float, {given.split()}))\n{MEAN}"
+    (model,) = list_candidates(scenario(code, {"rounds": 1}))
+    assert list(model.sheets[0].scores) == stored
+
+
+RANKING = """
+def score(updates, patients, round, exponent):
+    losses = [round.loss(round.predict(patients[0], update), patients[1]) for update in updates]
+    losses[int(round.hospital[-1]) - 1] = float("nan")
+    return [-loss * 2.0**exponent for loss in losses]
+
+def combine(updates, faulty, round):
+    best = round.scores.mean(0).argsort(descending=True, stable=True)[:3]
+    round.state["best"] = best
+    return updates[best].mean(0)
+"""
+
+
+def test_the_unit_of_the_scores_changes_no_model_of_a_ranking_rule(scenario):
+    def learn_with(exponent):
+        made = scenario(RANKING, exponent=exponent)
+        return learn(made, bootstrap(made)).model
+
+    assert learn_with(-40) == learn_with(0) == learn_with(40)
+
+
+def name_hospitals(*numbers):
+    return [f"hospital-{number}" for number in numbers]
+
+
+@pytest.mark.parametrize(
+    ("invited", "fraction", "keys", "count"),
+    [
+        ((7,), "40 %", {}, 1),
+        ((1, 3, 5, 6, 7), "40 %", {}, 3),
+        ((1, 2, 3, 4, 5, 6), "100 %", {}, 6),
+        ((), "100 %", {}, 7),
+        ((7,), "100 %", {"combination": {"declared_faulty": 1}}, 3),
+        ((7,), "100 %", {"combination": {"declared_faulty": "auto"}}, 5),
+        ((7,), "100 %", {"selection": {}}, 5),
+        ((7,), "100 %", {"selection": {"leave_out": 1}}, 3),
+    ],
+)
+def test_only_the_invited_train_unless_a_defence_needs_more(
+    scenario, invited, fraction, keys, count
+):
+    names = name_hospitals(*invited)
+    keys = keys | {"rounds": 3, "combination": keys.get("combination", {}) | {"scoring": "none"}}
+    models = list_candidates(scenario(inviting(f"trainers={names}"), keys, fraction=fraction))
     for model in models[1:]:
         authors = {entry.author for entry in model.entries}
-        assert (len(authors), len(authors & set(invited))) == (3, min(3, len(invited)))
+        assert (len(authors), len(authors & set(names))) == (count, min(count, len(names)))
         assert not model.sheets
+
+
+def test_a_short_invitation_leaves_krum_the_updates_that_it_needs(scenario, tmp_path):
+    code = "def mix(updates, faulty, round):\n    round.invite(trainers='hospital-7')\n"
+    rules = [str(tmp_path / "mine.py"), "krum"]
+    keys = {"combination": {"scoring": "none", "rules": rules, "declared_faulty": 1}}
+    models = list_candidates(scenario(code + "    return updates", keys))
+    assert [len(model.entries) for model in models] == [7, 5]
 
 
 @pytest.mark.parametrize("names", ["['hospital-8']", "[1]", "updates[:, 0].argsort()"])

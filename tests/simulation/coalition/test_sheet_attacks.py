@@ -54,7 +54,7 @@ def sign_as(slot, scorer, parts, sheet):
 
 def alter(_slot, parts, sheets, _earlier):
     last = sheets[-1]
-    return parts, [*sheets[:-1], replace(last, sheet=replace(last.sheet, scores=(1,) * 7))]
+    return parts, [*sheets[:-1], replace(last, sheet=replace(last.sheet, stored=(1,) * 7))]
 
 
 def forge(slot, parts, sheets, _earlier):
@@ -66,7 +66,7 @@ def reuse(_slot, parts, sheets, earlier):
 
 
 def drop_update(_slot, parts, sheets, _earlier):
-    shorter = [replace(message.sheet, scores=message.sheet.scores[:-1]) for message in sheets]
+    shorter = [replace(message.sheet, stored=message.sheet.stored[:-1]) for message in sheets]
     pairs = zip(sheets, shorter, strict=True)
     return parts[:-1], [replace(message, sheet=sheet) for message, sheet in pairs]
 
@@ -248,7 +248,7 @@ def test_of_two_sheets_by_one_scorer_the_first_counts(tmp_path, monkeypatch, is_
     assert found.types == ["accepted", "accepted", "end"]
     sheets = list_models(found.blocks("hospital-1"))[0].sheets
     assert [sheet.scorer for sheet in sheets] == [f"hospital-{n}" for n in range(1, 8)]
-    assert (sheets[1].scores == (5,) * 7) is is_lie_first
+    assert (sheets[1].stored == (5,) * 7) is is_lie_first
     assert found.report.findings == ()
     assert list_named(audit_by_replay(found.folder, "L4")) == ({CHEAT} if is_lie_first else set())
 

@@ -387,4 +387,4 @@ def measure(round):
 @pytest.mark.parametrize("fidelity", ["learning", "full"])
 def test_the_function_sees_training_sets_scores_and_invitations(run, fidelity):
     rules = "scenario.combination={scoring: mine.py, rules: [mine.py]}"
-    assert list(run(COMMITTEE, rules, f"fidelity={fidelity}").curves["accuracy"][1:]) == [16, 8, 8]
+    assert list(run(COMMITTEE, rules, f"fidelity={fidelity}").curves["accuracy"][1:]) == [16, 6, 6]

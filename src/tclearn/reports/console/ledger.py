@@ -140,6 +140,10 @@ def _block_as_json(entry: Entry) -> dict[str, Any]:
     """All fields of a block, with digests and signatures in hexadecimal."""
     seal = entry.block.seal
     core = _plain(core_value(entry.block.core))
+    body = entry.block.core.body
+    for row, sheet in enumerate(body.sheets if isinstance(body, ModelCandidate) else ()):
+        if not sheet.is_in_millionths:  # the stored bits of a float32 mean nothing to a reader
+            core["body"]["candidate"]["sheets"][row] = [sheet.scorer, list(sheet.scores)]
     if seal.launch is not None:  # where programs written for earlier formats look for them
         core["body"] |= {"environment": dict(seal.launch.environment), "unreleased": None}
     return {

@@ -97,8 +97,8 @@ class BlockView:
     """The instances that sent a poisoned update for the block's slot."""
     loop_states: Mapping[str, LoopState]
     """The state of each instance's training; an empty one has no entry."""
-    scores: Mapping[NodeId, Mapping[NodeId, int]]
-    """The scores in the block's sheets, by scorer and then by author, in millionths."""
+    scores: Mapping[NodeId, Mapping[NodeId, float]]
+    """The scores in the block's sheets, by scorer and then by author."""
     invited: Invitation
     """The hospitals that are invited to the next round."""
     committee: tuple[NodeId, ...]

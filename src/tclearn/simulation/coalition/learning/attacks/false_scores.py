@@ -12,10 +12,9 @@ import torch
 from tclearn.config.faults import PluginAttack, Poison
 from tclearn.config.rng import stream_seed
 from tclearn.ledger.format.committee import Sheet
-from tclearn.ledger.format.selection import MILLION
 
 from ....adversaries import FaultTimeline
-from ..combination.sheets import to_millionths
+from ..combination.sheets import encode_scores
 from ..plain_updates import PlainUpdate
 from ..plugins import Lie, load_lie
 
@@ -44,12 +43,7 @@ def falsify_sheet(
     rng = torch.Generator().manual_seed(
         stream_seed(seed, sheet.scorer, "poison-scores", round_number)
     )
-    honest = torch.tensor(sheet.scores, dtype=torch.int64)
-    offered = (honest.double() / MILLION).float()
-    false = lie(offered, poisoned, rng)
-    # Rounding an unchanged score once more could change it, and an audit would call that a lie.
-    scores = torch.where(false == offered, honest, to_millionths(false))
-    return Sheet(sheet.scorer, tuple(scores.tolist()))
+    return Sheet(sheet.scorer, encode_scores(lie(torch.tensor(sheet.scores), poisoned, rng)))
 
 
 def _favour_poisoned(_: torch.Tensor, poisoned: torch.Tensor, __: torch.Generator) -> torch.Tensor:
