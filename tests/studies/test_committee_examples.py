@@ -140,6 +140,22 @@ def test_the_best_authors_of_bflc_score_next_and_do_not_train(tmp_path):
     assert {block.weights.get("hospital-8") for block in outcome.rounds} == {0, None}
 
 
+VOTERS = """
+def measure(round):
+    as_bits = lambda names: sum(2 ** int(name[-1]) for name in names)
+    return {"voters": as_bits(round.voters), "elected": as_bits(round.invited_scorers)}
+"""
+
+
+@pytest.mark.parametrize("votes", [True, False])
+def test_the_committee_of_bflc_votes_only_if_an_argument_asks_for_it(votes, tmp_path):
+    (tmp_path / "watch.py").write_text(VOTERS, "utf-8")
+    arguments = {"kept": 3, "seats": 3, "votes": votes}
+    scenario, _ = load("bflc", arguments, "training.fraction=50 %", "protocol.voters=3")
+    row = run_replication(scenario, "learning", measure=str(tmp_path / "watch.py")).row
+    assert (read_curve(row, "voters")[1:] == read_curve(row, "elected")[:-1]) == votes
+
+
 # FedBuff
 
 
