@@ -42,6 +42,9 @@ class _SavedSettings:
     """Restores the settings; the last call to end closes it."""
 
 
+TURN: Final = threading.RLock()
+"""Held by the thread whose call is running. All threads share the settings of torch, the start
+method of child processes, and the global generators that make custom code reproducible."""
 _SAVED_SETTINGS: Final = _SavedSettings()
 _THREADS_LOCK: Final = threading.Lock()
 _ALLOWED_THREADS: Final[list[int]] = []

@@ -6,7 +6,6 @@ from contextlib import closing
 import pytest
 
 from tclearn import system
-from tclearn.osutil import cgroups
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.workers import default_worker_count
 
@@ -41,7 +40,7 @@ def test_the_workers_fit_the_limits(case, tmp_path, monkeypatch):
     for name, content in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{content}\n")
-    monkeypatch.setattr(cgroups, "_ROOT", tmp_path)
+    monkeypatch.setattr(system, "_ROOT", tmp_path)
     monkeypatch.setattr(os, "process_cpu_count", lambda: 64)
     assert default_worker_count() == expected
 
@@ -51,7 +50,7 @@ def test_the_workers_fit_the_limits(case, tmp_path, monkeypatch):
     [("4", "16", 4), ("", "16", 16), ("1", "", 1), ("999", "", ALL), ("0", "2(x3)", ALL)],
 )
 def test_slurms_grant_limits_only_the_default(per_task, on_node, expected, tmp_path, monkeypatch):
-    monkeypatch.setattr(cgroups, "_ROOT", tmp_path)
+    monkeypatch.setattr(system, "_ROOT", tmp_path)
     monkeypatch.setattr(os, "process_cpu_count", lambda: 64)
     for name, value in zip(SLURM_VARIABLES, (per_task, on_node), strict=True):
         monkeypatch.setenv(name, value)

@@ -1,22 +1,16 @@
 """Runs a Python API call with a command's settings, and restores the caller's afterwards."""
 
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Final
 
 from tclearn import system
 from tclearn.config.inputs.pinning import pinned_inputs
 from tclearn.config.user_code.permission import code_allowed
 from tclearn.config.user_code.plugins import seeded_for_code
-from tclearn.fl.training.process_settings import borrowed_settings
+from tclearn.fl.training.process_settings import TURN, borrowed_settings
 from tclearn.formatting.settings import advising_python
 
 from .signals import write_stderr
-
-_TURN: Final = threading.RLock()
-"""Held by the thread whose call is running. All threads share the settings of torch, the start
-method of child processes, and the global generators that make custom code reproducible."""
 
 
 @contextmanager
@@ -30,7 +24,7 @@ def library_call(*, allow_code: bool = False) -> Iterator[None]:
     Calls in several threads take turns.
     """
     with (
-        _TURN,
+        TURN,
         advising_python(),
         code_allowed(allow_code),
         pinned_inputs({}),

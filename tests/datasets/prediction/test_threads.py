@@ -9,8 +9,11 @@ import torch
 from torch import nn
 
 import tclearn
+from tclearn import system
 from tclearn.datasets.prediction import threads
-from tclearn.fl.training.process_settings import on_one_thread
+from tclearn.fl.models.generators import read_generators
+from tclearn.fl.training.process_settings import on_one_thread, settings_restored
+from tests.support.own_code import written
 
 pytestmark = pytest.mark.slow
 
@@ -42,6 +45,7 @@ def predict(model, monkeypatch):
     """Predicts 20 batches with a number of threads, and returns the result and the threads used."""
     monkeypatch.setattr("tclearn.datasets.prediction.pipeline._BLOCK_SIZE", 30 * 20)
     monkeypatch.setattr(threads, "_ALONE_S_MAX", 0)
+    monkeypatch.setattr(system, "count_usable_processors", lambda: 3)
     rows = np.random.default_rng(0).uniform(0, 20, (400, 30))
     model.model = Stateful().eval()
 
@@ -66,6 +70,10 @@ def test_any_number_of_threads_gives_the_same_bits(model, predict):
         found, used = predict(count)
         assert found.equal(expected)
         assert 1 < len(used) <= 1 + count
+
+
+def test_no_more_threads_compute_than_the_container_allows(predict):
+    assert len(predict(16)[1] - {threading.get_ident()}) <= 3
 
 
 def test_a_model_with_a_hook_or_in_training_mode_is_called_in_order(model, predict):
@@ -108,3 +116,69 @@ def test_overlapping_calls_leave_later_threads_their_number(request):
         server.submit(second.__exit__, None, None, None).result()
     with ThreadPoolExecutor(1) as later:
         assert later.submit(torch.get_num_threads).result() == 3
+
+
+RELATIVE_RATE = """
+class Task:
+    def output_shape(self, targets):
+        return (1,)
+
+    def loss(self, outputs, targets):
+        return (outputs - targets).square().mean()
+
+    def predict(self, outputs):
+        return outputs.exp() / outputs.exp().mean()
+"""
+
+
+@pytest.fixture(scope="module")
+def custom_model(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("custom")
+    features = np.random.default_rng(0).normal(size=(200, 5))
+    np.savez(folder / "data.npz", features=features, targets=features[:, :1] + features[:, 1:2])
+    scenario = {
+        "hospitals": 2,
+        "rounds": 1,
+        "task": written(folder, "task.py", RELATIVE_RATE),
+        "data": {"source": str(folder / "data.npz"), "patient": "each-row"},
+        "training": {"scheme": "fedavg", "steps": 2, "baselines": "none"},
+    }
+    return tclearn.run(scenario, folder / "run", allow_code=True, workers=1).model()
+
+
+def test_a_custom_task_gets_all_outputs_at_once(custom_model, monkeypatch):
+    monkeypatch.setattr("tclearn.datasets.prediction.pipeline._BLOCK_SIZE", 5 * 20)
+    rows = torch.linspace(-3, 3, 400)[:, None].expand(-1, 5)
+    rates = custom_model(rows).detach().double().exp()
+    torch.testing.assert_close(custom_model.predict(rows), rates / rates.mean(), atol=0, rtol=1e-5)
+
+
+def test_a_custom_task_leaves_the_callers_settings_alone(custom_model):
+    with settings_restored():
+        torch.set_deterministic_debug_mode("default")
+        torch.backends.cudnn.benchmark = True
+        custom_model.predict(np.zeros((3, 5)))
+        assert torch.backends.cudnn.benchmark
+        assert not torch.are_deterministic_algorithms_enabled()
+
+
+def test_overlapping_calls_of_a_custom_task_leave_the_generators_alone(custom_model, monkeypatch):
+    first_is_inside, second_is_inside, first_has_left = (threading.Event() for _ in range(3))
+
+    def overlap(outputs):
+        if first_is_inside.is_set():
+            second_is_inside.set()
+            first_has_left.wait()
+        else:
+            first_is_inside.set()
+            second_is_inside.wait(0.5)  # in vain, if the calls take turns
+        return outputs
+
+    monkeypatch.setattr(custom_model._task._user_task, "predict", overlap)
+    before = read_generators()
+    with ThreadPoolExecutor(2) as server:
+        first = server.submit(custom_model.predict, np.zeros((3, 5)))
+        first.add_done_callback(lambda _: first_has_left.set())
+        assert first_is_inside.wait(60)
+        server.submit(custom_model.predict, np.zeros((3, 5))).result()
+    assert read_generators() == before

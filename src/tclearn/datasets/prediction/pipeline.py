@@ -19,7 +19,8 @@ from tclearn.fl.data import FittedPreprocessing
 from tclearn.fl.data.model_inputs import ModelInputs, extract_inputs
 from tclearn.fl.data.normalisation import CONSTANT_BELOW
 from tclearn.fl.errors import DataError
-from tclearn.fl.training.process_settings import on_one_thread
+from tclearn.fl.tasks import is_built_in
+from tclearn.fl.training.process_settings import TURN, borrowed_settings, on_one_thread
 
 from ..files.suffixes import TABLE_SUFFIXES, suffix_of
 from ..images.pixels import Channels
@@ -207,7 +208,7 @@ class PreprocessingModel(nn.Module):
                 self._warn_of_differences(images)
                 return torch.stack(rows) if len({row.shape for row in rows}) == 1 else rows
             batches = _split_batches(self._flatten(self._read_rows(measured)))
-            return torch.cat(map_batches(self._predict_batch, self.model, batches, thread_count))
+            return self._predict_all(batches, thread_count)
 
     def _read_rows(self, measured: torch.Tensor | NDArray[Any] | Patients) -> torch.Tensor:
         # A data frame is not registered as a Mapping.
@@ -221,8 +222,19 @@ class PreprocessingModel(nn.Module):
             expected = "a data frame, one patient, a path or an array of numbers"
             raise DataError(f"expected {expected}: {error}") from None
 
-    def _predict_batch(self, model: nn.Module, rows: torch.Tensor) -> torch.Tensor:
-        return self._task.predict(model(self._prepare(rows).contiguous()))
+    def _predict_all(self, batches: Iterable[torch.Tensor], thread_count: int) -> torch.Tensor:
+        """Apply a built-in task to each batch, which saves memory, and a custom one to all rows."""
+        is_custom = not is_built_in(self._task)
+
+        def compute(model: nn.Module, rows: torch.Tensor) -> torch.Tensor:
+            outputs: torch.Tensor = model(self._prepare(rows).contiguous())
+            return outputs if is_custom else self._task.predict(outputs)
+
+        results = torch.cat(map_batches(compute, self.model, batches, thread_count))
+        if not is_custom:
+            return results
+        with TURN, borrowed_settings():  # custom code gets seeded generators and a run's settings
+            return self._task.predict(results)
 
     def _list_images(self, given: Any) -> list[Channels]:
         """Return the image files that are given, by themselves or in the column of a table."""
@@ -262,9 +274,7 @@ class PreprocessingModel(nn.Module):
 
     def _predict_images(self, images: Sequence[Channels], thread_count: int) -> list[torch.Tensor]:
         batches = (self._flatten(self._read_image(files)[None]) for files in images)
-        rows = [
-            row for (row,) in map_batches(self._predict_batch, self.model, batches, thread_count)
-        ]
+        rows = list(self._predict_all(batches, thread_count))
         if list(rows[0].shape) == self.preprocessing["image_shape"][1:]:
             for number, files in enumerate(images):
                 rows[number] = torch.from_numpy(restore_mask(rows[number].numpy(), files[0]))

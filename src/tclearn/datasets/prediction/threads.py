@@ -15,6 +15,7 @@ from typing import Final
 import torch
 from torch import nn
 
+from tclearn import system
 from tclearn.fl.models.module_copies import is_copyable
 from tclearn.fl.training.process_settings import limit_torch_threads
 
@@ -70,6 +71,7 @@ def _spread(
         # A module may store values in itself during a call, so only the weights are shared.
         own.model = copy.deepcopy(model, {id(value): value for value in model.parameters()})
 
+    thread_count = min(thread_count, system.count_usable_processors())  # torch ignores quotas
     with ThreadPoolExecutor(thread_count, initializer=start) as pool:
         return list(
             pool.map(lambda batch: compute(own.model, batch), batches, buffersize=2 * thread_count)
