@@ -17,6 +17,7 @@ from tclearn.ledger.format.block import RecordType, decode_block, encode_block, 
 from tclearn.ledger.format.candidate import Submission
 from tclearn.ledger.format.committee import Invitation, Stake, VoterRule
 from tclearn.ledger.format.notice import Action, membership
+from tclearn.ledger.membership import seat_committee
 from tclearn.ledger.voters import Lot, draw_voters
 from tests.corpus.attacks import put_blob, whole
 from tests.support.forge import Forge, grow, model_bytes, start
@@ -114,14 +115,10 @@ def test_a_sound_chain_is_valid_and_no_block_changes_the_draw(tmp_path):
 def test_an_election_outlasts_lost_rounds_and_ends_with_the_next_model():
     chain, elected = Chain(rounds=9), ("h1", "h2", "h3", "h4")
     chain.accept(*elect(*elected))
-    leaders = set()
     for _ in range(2):
         assert chain.state.members.committee == elected
-        leaders.add(chain.state.leader)
         chain.add(chain.forge.absent(chain.state))
-        leaders.add(chain.state.leader)
         chain.add(chain.forge.rejected(chain.state, model_bytes(9)))
-    assert leaders == {*elected}
     chain.accept()
     assert chain.state.members.committee == draw_voters(RULE, 7, NODES) != elected
 
@@ -136,8 +133,19 @@ def test_a_rejected_model_elects_nobody():
 def test_a_huge_stake_does_not_keep_the_lead():
     chain = Chain(rounds=9)
     chain.accept(*(Stake(node, 10**6 if node == "h1" else 1) for node in NODES))
-    assert all("h1" in chain.state.trust_at(slot).voters for slot in range(2, 10))
-    assert [chain.state.leader_at(slot) for slot in range(2, 10)].count("h1") == 2
+    slots = range(2, 202)
+    assert all("h1" in chain.state.trust_at(slot).voters for slot in slots)
+    assert 30 < [chain.state.leader_at(slot) for slot in slots].count("h1") < 70
+
+
+def test_every_hospital_is_equally_likely_to_lead_the_first_slot():
+    state = Chain().state
+    leaders = Counter()
+    for seed in range(900):
+        members = seat_committee(state.members, Lot(replace(RULE, seed=seed)), 1)
+        leaders[replace(state, memberships=(members,)).leader] += 1
+    assert len(leaders) == len(NODES)
+    assert chisquare(list(leaders.values())).pvalue > 0.01
 
 
 @pytest.mark.parametrize("ahead", [0, 1, 2])

@@ -4,6 +4,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tests.support.places import ROOT
 
 COMMITTEE = str(ROOT / "tests/cases/committees/committee.py")
+STAKE = str(ROOT / "tests/cases/committees/stake.py")
 
 
 def committee_keys(file=COMMITTEE, fraction="100 %", faulty=0, **arguments):

@@ -77,3 +77,4 @@ relay:
     - {kind: firewall, senders: [1], receivers: [2], until_round: 1}
     - {kind: crash, hospital: 1, at: 60 ms, recover: 40 s}
 view-change: {sites: ViewChange|NewView, faults: [{kind: crash, hospital: 1, at: 1 us, recover: 20 s}]}
+voters: {sites: Decided|Verdict|slot/accepted, hospitals: 6, protocol: {voters: 4}}

@@ -39,7 +39,7 @@ from tclearn.ledger.format.versions.format import Format
 from ...coalition.learning.training.summaries import SummarisedDelta
 from ...coalition.monitor.handshakes import SESSION_EPOCH
 from ...coalition.wire.drafts import Draft
-from ...coalition.wire.messages import MissedAnswer
+from ...coalition.wire.messages import DecidedBlock, MissedAnswer
 from ...coalition.wire.restarts import as_sent, evidence_as_sent
 from ...engine.trace import TraceField
 
@@ -227,7 +227,7 @@ def to_wire_value(value: object) -> Value:
 
 def _without_nonces(part: object) -> object:
     """A part of a message without restart nonces, which take no traffic (`wire.restarts`)."""
-    if isinstance(part, MissedAnswer):
+    if isinstance(part, MissedAnswer | DecidedBlock):
         return replace(part, blocks=tuple(as_sent(*block) for block in part.blocks))
     if isinstance(part, Draft) and isinstance(part.candidate, EvidenceNotice):
         return replace(part, file=evidence_as_sent(part.file))
