@@ -72,3 +72,17 @@ def test_a_contradiction_is_refused_at_its_key(sound, spoiler, key):
     with pytest.raises(ScenarioError) as caught:
         planned(STUDY, *sound, spoiler)
     assert {".".join(map(str, mistake.path)) for mistake in caught.value.mistakes} == {key}
+
+
+@pytest.mark.parametrize(("fidelity", "of"), [("protocol", "messages"), ("learning", "test_score")])
+def test_a_fault_that_no_cell_has_must_be_well_formed_but_need_not_fit(fidelity, of):
+    study = f"""
+study: s
+fidelity: {fidelity}
+scenario: {{hospitals: 4, rounds: 1}}
+faulty: {{count: [0], fault: {{kind: poison, attack: ATTACK}}}}
+question: {{kind: mean, of: {of}}}
+"""
+    with pytest.raises(ScenarioError, match=r"faulty\.fault\.attack.*a-little"):
+        planned(study.replace("ATTACK", "alie"))
+    assert planned(study.replace("ATTACK", "zeros, forges: true")).families[0].counts == (0,)
