@@ -8,8 +8,8 @@ take `combination.arguments`. The function must be deterministic, or no audit co
 
 import math
 from collections.abc import Mapping
+from copy import deepcopy
 from dataclasses import dataclass, replace
-from functools import partial
 from numbers import Real
 from typing import Any, Final
 
@@ -17,11 +17,12 @@ import torch
 
 from tclearn.config.user_code.plugins import Plugin, load_plugin
 from tclearn.fl.aggregation.chain import RoundFacts
-from tclearn.fl.data import Samples
+from tclearn.fl.data import Samples, Share
 from tclearn.fl.models.model import copy_tensors
 
 from ..plugins import call_without_rng, list_keywords, to_tensor
 from .own_rules import UpdatesRound
+from .round_copies import copy_module, copy_rule_state
 
 _USAGE: Final = (
     "expected a function of updates, patients and round, and optionally of the keys of "
@@ -33,8 +34,21 @@ _USAGE: Final = (
 class ScoringRound(UpdatesRound):
     """The `round` argument of `score`."""
 
+    _training_set: Samples
     hospital: str
     """The scorer."""
+    state: dict[str, torch.Tensor]
+    """A copy of the state that the rules have stored with the current model."""
+
+    @property
+    def model(self) -> torch.nn.Module:
+        """A new copy of a training loop's module, in evaluation mode and the unit of `predict`."""
+        return copy_module(self._spec, self.weights)
+
+    @property
+    def training_set(self) -> tuple[torch.Tensor, torch.Tensor]:
+        """Copies of the features and the targets of the scorer's unpoisoned training set."""
+        return copy_tensors(self._spec, self._training_set)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -49,7 +63,7 @@ class Scoring:
     def __call__(
         self,
         updates: torch.Tensor,
-        patients: Samples,
+        share: Share,
         facts: RoundFacts,
         *,
         authors: tuple[str, ...],
@@ -57,8 +71,15 @@ class Scoring:
     ) -> torch.Tensor:
         """The score of each update, float32[n]."""
         public = facts.spec, facts.base, facts.global_set, facts.number, math.inf
-        this_round = ScoringRound(*public, authors=authors, seed=facts.seed, hospital=hospital)
-        copies = copy_tensors(facts.spec, patients)
+        this_round = ScoringRound(
+            *public,
+            authors=authors,
+            seed=facts.seed,
+            hospital=hospital,
+            state=copy_rule_state(facts.notes),
+            _training_set=share.train,
+        )
+        copies = copy_tensors(facts.spec, share.local)
         result = call_without_rng(self.function, facts.seed, updates.clone(), copies, this_round)
         is_single = isinstance(result, Real) or getattr(result, "ndim", 1) == 0
         shape = () if is_single else (len(updates),)
@@ -79,4 +100,5 @@ def load_scoring(name: str, arguments: Mapping[str, Any]) -> Scoring:
         signature.bind("updates", "patients", "round", **given)
     except TypeError as error:
         function.fail(f"{function.name}({', '.join(signature.parameters)}): {error}; {_USAGE}")
-    return Scoring(replace(function, made=partial(function.made, **given)), parameters)
+    bound = replace(function, made=lambda *inputs: function.made(*inputs, **deepcopy(given)))
+    return Scoring(bound, parameters)

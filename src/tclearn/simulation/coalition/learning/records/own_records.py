@@ -25,6 +25,7 @@ from tclearn.ledger.storage.salt_secrets import SaltSecrets
 
 from .committed_sets import CommittedSet, GlobalRecords, holdings_of
 from .salts import RandomSalts, Records, SeedSalts
+from .withdrawn_rows import WithdrawalOrder
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -156,3 +157,12 @@ class OwnRecords:
     def _position(self, state: ChainState) -> tuple[int, int]:
         """The number of the hospital's blocks on the ledger, and that of the next round."""
         return len(holdings_of(state).hospitals[self.node]), state.round_count + 1
+
+
+def select_training_set(
+    order: WithdrawalOrder, records: OwnRecords | None, state: ChainState
+) -> Samples:
+    """Return the rows on which a hospital may train in the round after a chain."""
+    if records is None:
+        return order.restrict_to_consent(order.first, state)
+    return records.share(state).train

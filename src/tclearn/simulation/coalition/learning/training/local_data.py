@@ -58,6 +58,11 @@ class LocalData:
         return self._share.local
 
     @property
+    def first_training_set(self) -> Samples:
+        """The training set before any withdrawal."""
+        return self._order.first
+
+    @property
     def expert_set(self) -> Samples | None:
         """The patients of this round on whom only its experts rate models, if there are any."""
         if self._committed is None:
