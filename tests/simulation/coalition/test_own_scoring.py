@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 import torch
 
+import tclearn
 from tclearn.config.errors import ScenarioError
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.fl.models.model import as_tensors
@@ -14,6 +15,7 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.setup.own_code_trial import try_own_code
 from tclearn.simulation.coalition.monitor.recorder import Recorder
+from tclearn.simulation.runs.writing.review import review_coalition
 from tests.support.committees import committee_keys
 from tests.support.own_code import allowed, written
 
@@ -223,3 +225,32 @@ def test_scores_and_invitations_that_depend_on_earlier_calls_are_refused(scenari
     coalition = bootstrap(made)
     with pytest.raises(PluginError, match="two results"):
         try_own_code(made, coalition.plan, coalition.cohort)
+
+
+def test_a_study_of_times_notes_that_custom_rules_are_not_charged(tmp_path):
+    written(tmp_path, "mine.py", MEAN)
+    study = """
+study: s
+scenario: {hospitals: 4, rounds: 1, model: logistic, signature: Ed25519, validation: none,
+  training: {scheme: fedavg, steps: 1, baselines: none}, combination: {rules: [RULE]}}
+question: {kind: mean, of: METRIC}
+replications: 1
+"""
+
+    def has_note(rule, metric):
+        path = tmp_path / f"{len(rule)}-{metric}.yaml"
+        path.write_text(study.replace("RULE", rule).replace("METRIC", metric), "utf-8")
+        results = tclearn.study(path, out=path.with_suffix(""), allow_code=True, workers=1)
+        return any("charged" in note for note in results.facts.notes or ())
+
+    assert has_note("mine.py", "busy_us")
+    assert not has_note("mine.py", "test_score")
+    assert not has_note("median", "busy_us")
+
+
+@pytest.mark.parametrize(("rule", "warns"), [("majority", True), ("two-thirds", False)])
+def test_a_run_warns_if_a_quorum_has_too_few_scorers(scenario, rule, warns):
+    made = scenario(SCORE + MEAN, {"protocol": {"name": "majority", "rule": rule}})
+    warnings = []
+    review_coalition(made, bootstrap(made), warnings.append)
+    assert any("5 score sheets" in warning for warning in warnings) is warns

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.formatting.humanize import plural
 
 from ..definition.family import Cell, Question, group_rivals
@@ -175,6 +176,7 @@ def summarise_rows(
     notes += [*tallies.notes(), *_note_idle(idle_remarks, idle_kinds, plan)]
     notes += [*_describe_full_runs(full_run_counts), *_note_untrained(facts), *metrics.notes()]
     notes += [*deciding.notes(facts), *_note_random_poisoners(facts, plan, comparisons)]
+    notes += _note_uncharged_code(plan)
     if failures:
         notes.append(f"baselines are missing in {len(failures)} of the runs; first, {failures[0]}")
     if notes:
@@ -234,6 +236,17 @@ def _note_random_poisoners(
                 f"seeds may miss their worst harm; write 'replications: {needed}'"
             )
             return
+
+
+def _note_uncharged_code(plan: StudyPlan) -> Iterator[str]:
+    """Yield one note if a study reports the times of runs with custom rules or scores."""
+    sections = filter(None, (family.task.scenario.combination for family in plan.families))
+    has_times = plan.study.fidelity == "full" and plan.kind not in ("rate", "threshold")
+    if has_times and any(is_plugin(rule) for section in sections for rule in section.rules):
+        yield (
+            "Simulated times may favour custom code: a rule is charged no time, and a 'score' one "
+            "validation for each update, whatever they compute"
+        )
 
 
 def _note_untrained(results: StudyFacts) -> Iterator[str]:

@@ -18,7 +18,7 @@ from tclearn.formatting.humanize import abbreviate_names
 from tclearn.ledger import chain
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.selection import count_tolerated
-from tclearn.ledger.selection import count_authors_min, has_enough_authors
+from tclearn.ledger.selection import count_authors_min, count_sheets_min, has_enough_authors
 from tclearn.loading.data import remark_on_preparation
 from tclearn.loading.data_review import review_data
 
@@ -49,8 +49,8 @@ def review_coalition(
     for remark in remark_on_preparation(scenario, coalition.cohort):
         warn(remark)
     on_code = (try_own_code(scenario, coalition.plan, coalition.cohort) or "").splitlines()
-    on_updates = check_draw(scenario), check_smallest_quorum(coalition.genesis)
-    for warning in filter(None, (*on_code, *on_updates)):
+    on_quorum = check_smallest_quorum(coalition.genesis, has_scoring=coalition.plan.has_scoring)
+    for warning in filter(None, (*on_code, check_draw(scenario), on_quorum)):
         warn(warning)
 
 
@@ -81,20 +81,25 @@ def check_disjoint_quorums(scenario: Scenario) -> str | None:
     )
 
 
-def check_smallest_quorum(genesis: Block) -> str | None:
-    """A warning if the smallest quorum of the founders has too few authors for a round."""
+def check_smallest_quorum(genesis: Block, *, has_scoring: bool = False) -> str | None:
+    """A warning if the founders' smallest quorum has too few authors or scorers for a round."""
     state = chain.start(genesis, core_hash(genesis.core))
-    if not (state.genesis.comparison or state.genesis.selection or state.genesis.guide):
+    if not (
+        has_scoring or state.genesis.comparison or state.genesis.selection or state.genesis.guide
+    ):
         return None
     steps = count()
     fbas = Fbas(state.members.quorum_sets)
     quorum = minimum_quorum(fbas, lambda: next(steps) > _SEARCH_STEPS_MAX).members
-    if quorum is None or has_enough_authors(state, quorum):
+    sheets_min = count_sheets_min(state) if has_scoring else 0
+    if quorum is None or (has_enough_authors(state, quorum) and len(quorum) >= sheets_min):
         return None
+    needed = f"{count_authors_min(state)} updates"
+    if sheets_min > max(len(quorum), count_authors_min(state)):
+        needed = f"{sheets_min} score sheets"
     return (
         f"warning: {len(quorum)} of the {len(state.contributors)} hospitals can form a quorum, but "
-        f"a round needs {count_authors_min(state)} updates; an outage that the ledger survives can "
-        "stop the training"
+        f"a round needs {needed}; an outage that the ledger survives can stop the training"
     )
 
 
