@@ -10,6 +10,8 @@ from .console.compare import (
     comparison_table,
     describe_alterations,
     describe_failures,
+    describe_parting,
+    describe_unaudited,
     design_table,
     name_runs,
 )
@@ -29,18 +31,20 @@ def comparison_page(comparison: Comparison) -> Page:
         for number, name in enumerate(names)
     ]
 
-    parting = "" if comparison.parting is None else f" {comparison.parting.sentence}"
+    parting = "" if comparison.parting is None else f" {describe_parting(comparison.parting)}"
     about = f"{LEGEND}.{parting} The security metrics are not a proof of security."
     radar = [radar_chart(measures)] if security else []
     parts: tuple[Part, ...] = (comparison_table(comparison), *radar)
     title = join_names(names)
-    altered = "\n".join(describe_alterations(comparison))
+    altered = describe_alterations(comparison)
+    doubts = "\n".join((*altered, *describe_unaudited(comparison)))
+    verdict = Verdict("unsure", "Not audited", doubts) if doubts else None
     return Page(
         kicker="tclearn · comparison",
         title=title if len(title) <= _TITLE_MAX else f"A comparison of {len(names)} runs",
         story=describe_failures(comparison),
         description=f"{DESIGN_LEGEND} Scores, epsilon and costs are not audited.",
-        verdict=Verdict("bad", "Audit: INVALID", altered) if altered else None,
+        verdict=Verdict("bad", "Audit: INVALID", doubts) if altered else verdict,
         opens_with_verdict=True,
         sections=(
             PageSection("runs", "All metrics", about, parts, is_stated=True, is_folded=True),

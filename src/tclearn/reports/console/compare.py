@@ -6,6 +6,7 @@ from typing import Any
 
 from tclearn.analysis.ending.run_ending import LedgerStatus, RunEnding
 from tclearn.analysis.replay.comparison import Comparison, ComparisonRow, Value
+from tclearn.analysis.replay.fork_point import ReplicaDivergence
 from tclearn.formatting.humanize import join_names, percent, plural, seconds, shorten_names, size
 from tclearn.formatting.parts import Output, Paragraph, Part, Table, Text, bad, bold, dim, good
 from tclearn.ledger.storage.folder_names import unescape
@@ -115,6 +116,16 @@ def describe_alterations(comparison: Comparison) -> list[str]:
     ]
 
 
+def describe_unaudited(comparison: Comparison) -> list[str]:
+    """Warn of each run that could not be audited."""
+    return [
+        f"{name} is not audited, because its ledger or a table is missing or unreadable. "
+        "Its results may be false."
+        for name, audit in zip(name_runs(comparison.runs), comparison.audits, strict=False)
+        if audit is None
+    ]
+
+
 def describe_failures(comparison: Comparison) -> str:
     """Say how a run ended if its numbers alone would mislead; empty if there is no such run."""
     runs_by_remark: dict[str, list[str]] = {}
@@ -143,19 +154,25 @@ def _remark_on_ending(ending: RunEnding) -> Iterator[str]:
 
 
 def _parts(comparison: Comparison, *, verbose: bool) -> Iterator[Part]:
-    yield from (Paragraph(bad(sentence)) for sentence in describe_alterations(comparison))
+    doubts = *describe_alterations(comparison), *describe_unaudited(comparison)
+    yield from (Paragraph(bad(sentence)) for sentence in doubts)
     if failures := describe_failures(comparison):
         yield from (Paragraph(bad(failures)), "")
     if verbose:
         yield from (comparison_table(comparison), "", Paragraph(dim(LEGEND)))
         if comparison.parting is not None:
-            yield Paragraph(comparison.parting.sentence)
+            yield Paragraph(describe_parting(comparison.parting))
     else:
         for first in range(0, len(comparison.runs), _COLUMNS_MAX):
             yield from (design_table(comparison, slice(first, first + _COLUMNS_MAX)), "")
         keys = dict.fromkeys(row.name.partition(".")[0] for row in _list_settings(comparison))
         yield Paragraph(f"Settings that differ: {', '.join(keys) or 'none'} (see --verbose).")
     yield Paragraph(dim(DESIGN_LEGEND))
+
+
+def describe_parting(parting: ReplicaDivergence) -> str:
+    """Say in a whole sentence where the ledgers of two runs diverge."""
+    return f"One replica of each run was compared: {parting.sentence}."
 
 
 def name_runs(runs: Sequence[str]) -> list[str]:

@@ -50,7 +50,7 @@ from .parts import (
     Part,
     Verdict,
 )
-from .site_labels import SiteLabels
+from .site_labels import SiteLabels, isolate_directions
 from .trust_player import TrustPart
 
 SCRIPT: Final = "page.js"
@@ -93,7 +93,7 @@ def render(page: Page) -> str:
         _footer(page),
     )
     body = (
-        SiteLabels(page.sites).label_markup(content),
+        isolate_directions(SiteLabels(page.sites).label_markup(content)),
         *(_data(key, value) for key, value in script_data.items()),
         *(tag("script", Markup(script)) for script in scripts),
     )

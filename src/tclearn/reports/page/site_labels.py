@@ -1,7 +1,8 @@
 """Puts the name of a site where a page has the id of its hospital: `北京 (site-4)` for `site-4`.
 
 Ledgers know only ids, and nobody signs the sites' names. So the id stays next to the name, unless
-it is that name in plain letters. Commands and paths keep their ids.
+it is that name in plain letters. Commands and paths keep their ids. Names and labels that are
+written from right to left are isolated from the sentences around them.
 """
 
 import re
@@ -31,6 +32,22 @@ _WORD_LENGTH_MAX: Final = 3
 """The longest id of a name with accents that is taken for a word, such as `are` for Åre."""
 _WITHOUT_MARKS: Final = re.compile(r"[^\u200c-\u200f]+")
 """Text without the invisible joiners and direction marks that Persian, for example, needs."""
+_LETTERS: Final = r"\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc"
+_RIGHT_TO_LEFT: Final = re.compile(
+    rf"[{_LETTERS}](?:[{_LETTERS}\u200c-\u200f\d _-]*(?:[{_LETTERS}]|\d(?=&#x27;)))?"
+)
+"""Words in a script such as Arabic or Hebrew, with a number that ends a quoted label."""
+
+
+def isolate_directions(markup: Markup) -> Markup:
+    """Isolate the right-to-left words in English text, which would pull nearby numbers along."""
+
+    def isolate(piece: re.Match[str]) -> str:
+        text = piece["text"]
+        is_english = text and re.search("[A-Za-z]", unescape(text))
+        return _RIGHT_TO_LEFT.sub(r"<bdi>\g<0></bdi>", text) if is_english else piece[0]
+
+    return Markup(_MARKUP.sub(isolate, markup)) if _RIGHT_TO_LEFT.search(markup) else markup
 
 
 class SiteLabels:

@@ -58,8 +58,8 @@ def selection_charts(run: RunResult) -> Iterator[Part]:
         key="selection",
         title="Whose updates were left out",
         about=(
-            f"{legend} A cross marks a poisoned update. A gap is an "
-            f"update that was missing, or was rejected before the ranking.{grouped}"
+            f"{legend} A dark cell is a kept update, and a cross marks a poisoned one. A gap means "
+            f"that the hospital did not train, or that its update was missing or refused.{grouped}"
         ),
         x=ChartAxis("block"),
         y=ChartAxis(""),

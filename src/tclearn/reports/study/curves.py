@@ -38,7 +38,7 @@ CUSTOM_MAX: Final = 12
 def curve_parts(results: StudyFacts) -> Iterator[Part]:
     """A chart for each attack, with a line for each method. All have the same vertical axis.
 
-    A study with simulated time has each chart twice: by round, and by time.
+    A study with simulated time has each chart twice: by round, and by time on one axis from 0.
     """
     curves = [cell.curve for cell in results.cells if cell.curve is not None]
     if not curves:
@@ -54,7 +54,9 @@ def curve_parts(results: StudyFacts) -> Iterator[Part]:
     draw = partial(_draw, results, lines=lines, y=y)
     parts = [*draw_selectable("learning", axes, (lines,), draw)]
     if all("seconds" in curve for curve in curves):
-        parts += draw_selectable("learning-time", axes, (lines,), partial(draw, by_time=True))
+        end_s = max(curve["seconds"][-1] for curve in curves)
+        time = ChartAxis("simulated time, s", 0, end_s or None)
+        parts += draw_selectable("learning-time", axes, (lines,), partial(draw, time=time))
     for part in parts:
         if isinstance(part, Choice) and len(part.charts) <= PANELS_MAX:
             yield from (chart for _, chart in part.charts)
@@ -63,7 +65,11 @@ def curve_parts(results: StudyFacts) -> Iterator[Part]:
 
 
 def _draw(
-    results: StudyFacts, where: Where, lines: str | None, y: ChartAxis, *, by_time: bool = False
+    results: StudyFacts,
+    where: Where,
+    lines: str | None,
+    y: ChartAxis,
+    time: ChartAxis | None = None,
 ) -> Chart | None:
     drawn = []
     for number, value in enumerate(values_of(results, lines)):
@@ -71,7 +77,7 @@ def _draw(
         curves = [cell.curve for cell in select_at(results.cells, point) if cell.curve]
         for curve in curves:
             line = _draw_line(line_name(results, lines, value), curve, number)
-            drawn.append(replace(line, x=tuple(curve["seconds"])) if by_time else line)
+            drawn.append(replace(line, x=tuple(curve["seconds"])) if time else line)
     if not drawn:
         return None
     description = describe_curves(results.restrict(select_at(results.cells, where)))
@@ -84,13 +90,13 @@ def _draw(
         lines=tuple(drawn),
         footnote=description.footnote,
     )
-    if not by_time:
+    if time is None:
         return chart
     return replace(
         chart,
         title=make_title("Score against simulated time", where, results),
         about=f"Each round is drawn at its mean time. {chart.about}",
-        x=ChartAxis("simulated time, s"),
+        x=time,
     )
 
 

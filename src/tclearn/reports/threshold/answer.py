@@ -128,13 +128,13 @@ def tabulate_attackers(rows: Mapping[str, Tolerance], scores: ModelScores | None
     for cells, (first, *others) in groupby(range(min(counts), max(counts) + 1), word_row):
         lines.append((f"{first} to {others[-1]}" if others else str(first), *cells))
 
-    loss = "model"
+    loss, about = "model", ""
     if scores is not None and scores.honest is not None:
-        # A single run has another score, so the heading says that this one is a mean.
-        honest = percent_of_one(scores.honest)
-        margin = f"the margin is {scores.margin * 100:g}"
-        loss = f"test {name_metric(scores)} lost (95 % CI) from a mean of {honest}; {margin}"
-    return Table(("attackers", "ledger", loss), lines)
+        loss = f"test {name_metric(scores)} lost (95 % CI)"
+        # A single run has another score, so the caption says that this one is a mean.
+        honest = f"Without attackers, the mean is {percent_of_one(scores.honest)}."
+        about = f"{honest} The margin is a loss of {scores.margin * 100:g} points."
+    return Table(("attackers", "ledger", loss), lines, about=about)
 
 
 def _word_loss(count: int, scores: ModelScores | None) -> Text:

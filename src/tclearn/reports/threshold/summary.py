@@ -37,7 +37,8 @@ def tolerance_parts(result: FaultTolerance, *, verbose: bool = False) -> Iterato
     """Yield the table of attackers, the answer, and then a few named lines or all the evidence."""
     title = result.scenario.name + ("" if result.extent == "complete" else " (provisional)")
     answer = state_answer(result.thresholds, len(result.scenario.hospitals), result.scores)
-    yield from (tabulate_attackers(result.thresholds, result.scores), "")
+    table = tabulate_attackers(result.thresholds, result.scores)
+    yield from (table, Paragraph(table.about), "") if table.about else (table, "")
     yield from (Paragraph(bold(f"{title}: {answer}.")), "")
     if verbose:
         yield from _list_details(result)

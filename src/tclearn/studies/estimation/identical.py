@@ -5,15 +5,20 @@ study warns about it. Cells are compared by a digest of their rows.
 """
 
 from collections.abc import Iterator, Sequence
+from statistics import fmean
+from typing import Final
 
 from tclearn.crypto.digest import sha256
 
-from ..definition.axes import FAULTY_AXIS
+from ..definition.axes import FAULTY_AXIS, format_label
 from ..definition.family import Question
 from ..measures import MEASURES
 from ..measures.custom import list_custom
 from ..results_schema import CellResult, StudyFacts
 from .estimates import Rows
+
+_NOTABLE_SLOWDOWN: Final = 1.2
+"""The ratio of times from which a note mentions them; any key changes the delays a little."""
 
 
 def digest_results(rows: Rows, question: Question, fidelity: str) -> bytes:
@@ -36,7 +41,21 @@ def note_unchanging_axes(results: StudyFacts) -> Iterator[str]:
     is_of_learning = any(_compares_only_learning(of, results.fidelity) for of in asked)
     scope, compared = (" in learning", "scores") if is_of_learning else ("", "results")
     for axis in _find_unchanging_axes(results):
-        yield f"The axis {axis} changed nothing{scope}: its values gave identical {compared}"
+        identical = f"its values gave identical {compared}{_compare_times(results, axis)}"
+        yield f"The axis {axis} changed nothing{scope}: {identical}"
+
+
+def _compare_times(results: StudyFacts, axis: str) -> str:
+    """Give the times of an axis's fastest and slowest values; empty if they hardly differ."""
+    times_s: dict[str, list[float]] = {}
+    for cell in results.cells:
+        if cell.curve and "seconds" in cell.curve:
+            times_s.setdefault(format_label(cell.axes[axis]), []).append(cell.curve["seconds"][-1])
+    means = sorted((fmean(times), label) for label, times in times_s.items())
+    if not means or means[-1][0] <= _NOTABLE_SLOWDOWN * means[0][0]:
+        return ""
+    fastest, slowest = (f"{time:.3g} s with '{label}'" for time, label in (means[0], means[-1]))
+    return f", but in a mean simulated time of {fastest} and {slowest}"
 
 
 def are_identical(results: StudyFacts, *groups: Sequence[CellResult]) -> bool:
