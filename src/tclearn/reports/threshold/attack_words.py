@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.studies.threshold.attacks import PER_WEIGHT, POISONINGS
+from tclearn.studies.threshold.attacks import PER_WEIGHT, POISONINGS, SLEEPER
 
 ATTACK_WORDS: Final = {
     "sign-flip": "sign flips",
@@ -15,6 +15,7 @@ ATTACK_WORDS: Final = {
     "within to harm": "adaptive poisoning",
     "just-kept": "adaptive attack (just-kept)",
     PER_WEIGHT: "pushing each weight (just-kept)",
+    SLEEPER: "waiting, then poisoning (just-kept)",
     "evades direction": "evading direction proofs",
     "evades groups": "evading group tests",
     "evades search": "evading the search",

@@ -19,7 +19,7 @@ _KEYS_SET_BY_PLAN: Final = frozenset(
 )
 _NOT_SEARCHED: Final = frozenset({"forges", "claims", "stolen_key"})
 """The keys that attack proofs, messages or keys, and not the learning."""
-_VARIANT_KEYS: Final = frozenset({"direction", "per_weight"})
+_VARIANT_KEYS: Final = frozenset({"direction", "per_weight", "waits"})
 
 
 def list_declared_roles(faults: Sequence[Fault]) -> tuple[Role, ...]:

@@ -100,7 +100,7 @@ class Population:
         self._admit(list(plans), sorted(set(islice(self._next_seeds, seed_count))))
 
     def screen(self, plans: Iterable[AttackPlan]) -> None:
-        """Screen a generation's plans for one round, then run the most harmful ones in full."""
+        """Screen a generation's plans in short runs, then run the most harmful ones in full."""
         generation = list(plans)
         self.tried.update(generation)
         seeds = [next(self._next_seeds)]
