@@ -5,10 +5,12 @@ import runpy
 import numpy as np
 import pytest
 import torch
+import yaml
 
 from tclearn.fl.models.model_files import from_bytes
 from tclearn.loading.scenario import parse
 from tclearn.osutil.library_call import library_call
+from tclearn.simulation.coalition.fl_only import learn
 from tclearn.studies.execution.replication import found_coalition, run_replication
 from tclearn.studies.measures.rows import CUSTOM_CURVES
 from tclearn.studies.running import run_study
@@ -138,6 +140,27 @@ def test_the_best_authors_of_bflc_score_next_and_do_not_train(tmp_path):
     assert scorers == [everybody, *elected[:-1]]
     assert trainers[1:] == [everybody - committee for committee in scorers[1:]]
     assert {block.weights.get("hospital-8") for block in outcome.rounds} == {0, None}
+
+
+def test_bflc_measures_the_share_of_all_elected_seats_that_attackers_won():
+    mimics = "faults=[{kind: poison, hospital: [1, 2, 3], attack: mimic}]"
+    scenario, file = load("bflc", {"seats": 2}, "training.fraction=75 %", mimics, "rounds=4")
+    row = run_replication(scenario, "learning", measure=file).row
+    coalition, blocks = found_coalition(scenario), []
+    learn(scenario, coalition, on_block=blocks.append)
+    seats = [name for block in blocks[1:4] for name in block.scores]
+    share = sum(name in scenario.hospitals[:3] for name in seats) / 6
+    assert read_curve(row, "seat_rate")[2] == share > 0
+
+
+def test_the_bflc_study_limits_hiding_and_survives_a_silent_trainer():
+    text = (EXAMPLES / "bflc.yaml").read_text("utf-8")
+    keys = {**yaml.safe_load(text)["scenario"], "scenario": "bflc", "rounds": 3}
+    faults = "faults=[{kind: hide, hospital: 2}, {kind: silence, hospital: 20}]"
+    scenario = parse(yaml.safe_dump(keys), "bflc.yaml", EXAMPLES, overrides=[faults])
+    outcome = run_replication(scenario, "learning").outcome
+    assert outcome.accepted_count == 3
+    assert min(len(block.authors) for block in outcome.rounds if block.ends_round) == 13
 
 
 VOTERS = """
