@@ -5,6 +5,7 @@ Only the audit can tell whether that is a real fork or a forged replica.
 """
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import chain, islice
 from pathlib import Path
@@ -15,7 +16,9 @@ from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.audit.twins import find_replicas
+from tclearn.ledger.chain import advance
 from tclearn.ledger.codes import Cause, Code
+from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verdicts import find_contradiction
 from tclearn.ledger.format.block import Core, RecordType
 from tclearn.ledger.format.genesis import Genesis
@@ -54,6 +57,18 @@ class Branch:
     def name_rounds(self) -> dict[int, str]:
         """By height, name the round that a block ends, if its number differs from the height."""
         return name_rounds((stored.block, stored.core_hash) for stored in self.blocks)
+
+    def list_voters(self) -> dict[int, tuple[str, ...]]:
+        """By height, the committee of each block and of the next; empty if all hospitals vote."""
+        voters: dict[int, tuple[str, ...]] = {}
+        state = None
+        with suppress(Violation):  # the voters after an invalid block are unknown
+            for stored in self.blocks:
+                state = advance(state, stored.block, stored.core_hash)
+                if not (committee := state.members.committee):
+                    break
+                voters[state.height + 1] = tuple(sorted(committee, key=natural_sort_key))
+        return voters
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
 """The ledger explorer: a list of blocks, and the content of the selected one."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.analysis.ending.tables import list_poisoners
@@ -47,6 +47,7 @@ def draw_explorer(tree: ChainTree) -> Markup:
     opening = next(iter((*tree.split_heights, *poisoned, *rejected)), min(1, heights[-1]))
 
     rounds = [branch.name_rounds() for branch in tree.branches]
+    voters = [branch.list_voters() for branch in tree.branches]
     items = []
     articles = []
     for height, index, stored in blocks:
@@ -58,7 +59,7 @@ def draw_explorer(tree: ChainTree) -> Markup:
             name += f" ({rounds[index][height]})"
         sign = tag("span", look.sign, class_=f"role-{look.role}", aria_hidden="true")
         items.append(tag("li", tag("a", sign, f" {name}: {look.words}", href=f"#{anchor}")))
-        facts = _list_facts(tree, index, height, anchors)
+        facts = _list_facts(tree, index, height, anchors, voters[index].get(height, ()))
         articles.append(
             tag(
                 "article",
@@ -82,7 +83,7 @@ def draw_explorer(tree: ChainTree) -> Markup:
 
 
 def _list_facts(
-    tree: ChainTree, index: int, height: int, anchors: set[str]
+    tree: ChainTree, index: int, height: int, anchors: set[str], voters: Sequence[str]
 ) -> Iterator[tuple[str, str]]:
     branch = tree.branches[index]
     stored = branch.blocks[height]
@@ -105,6 +106,8 @@ def _list_facts(
         yield "messages", link if core.slot in tree.drawn_slots else join(command, " draws them")
 
     yield from _describe_body(tree, stored)
+    if voters:
+        yield "voters", ", ".join(voters)
     if signers := sorted((vote.node for vote in seal.votes), key=natural_sort_key):
         yield "certificate signed by", ", ".join(signers)
     if seal.exhibit is not None:

@@ -29,3 +29,11 @@ def describe_submitted(candidate: ModelCandidate) -> Iterator[tuple[str, str]]:
         yield "invites", f"to train: {', '.join(candidate.invited.trainers)}"
     if candidate.invited.scorers:
         yield "invites", f"to score: {', '.join(candidate.invited.scorers)}"
+    if stakes := candidate.invited.voters:
+        total = sum(stake.weight for stake in stakes)
+        is_weighted = len({stake.weight for stake in stakes}) > 1
+        names = (
+            f"{stake.node} ({100 * stake.weight / total:.3g} %)" if is_weighted else stake.node
+            for stake in stakes
+        )
+        yield "invites", f"to vote{', by stake' if is_weighted else ''}: {', '.join(names)}"

@@ -24,10 +24,12 @@ from .branches import Branch, ChainTree
 ROWS_MAX: Final = 16
 """The most rows of all branches together; beyond it, hospitals that voted alike share a row."""
 _UNSCORED: Final = "\N{EN DASH}"
+_UNSEATED: Final = "\N{MIDDLE DOT}"
 VOTES_LEGEND: Final = (
     "Each hospital checks a model on the shared validation set G (left mark) and on its local one, "
     f"L (right mark): ✓ accepts, ✕ rejects, {_UNSCORED} check skipped, ○ no proposal in time. "
-    "A verdict that uses no score has one mark. A blank cell means that no verdict was recorded."
+    "A verdict that uses no score has one mark. A blank cell means that no verdict was recorded, "
+    "and a dot that only other hospitals were drawn to vote."
 )
 LEFT_OUT: Final = "left out"
 
@@ -75,6 +77,12 @@ def draw_votes(
             voters.update(_list_founders(branch))
         if states:  # the open slot is the last column
             columns[-1] = {name: _Cell(state, f"state {state}") for name, state in states.items()}
+        committees = branch.list_voters()
+        for column, height in zip(columns, heights, strict=True):
+            if column and height in committees:
+                for name in voters.difference(committees[height]):
+                    badge = column.get(name, _Cell()).badge
+                    column[name] = _Cell(_UNSEATED, None, "not in this block's committee", badge)
         rows = {
             name: _Row(
                 tuple(column.get(name, _Cell()) for column in columns),

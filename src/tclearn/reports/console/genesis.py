@@ -8,6 +8,7 @@ from tclearn.config.schema.units import PPM, format_fraction
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import plural
+from tclearn.ledger.format.committee import VoterRule
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.guide import GuideRule
 from tclearn.ledger.format.protection import EpochRule
@@ -23,7 +24,8 @@ def describe_genesis(genesis: Genesis) -> Iterator[tuple[str, str]]:
     """Yield a label and a text for each rule. A rule without a wording shows its plain values."""
     yield "members", list_hospitals(genesis.nodes)
     yield "rule", f"{genesis.protocol}, {genesis.rule}, {plural(genesis.round_count, 'round')}"
-    yield from _describe_quorum_sets(genesis.quorum_sets)
+    for label, text in _describe_quorum_sets(genesis.quorum_sets):
+        yield label, text if genesis.voters is None else f"for block 1, {text}"
     for field in fields(genesis):
         value = getattr(genesis, field.name)
         if field.init and value is not None and field.name not in _IN_HEADING | _ONLY_IN_JSON:
@@ -75,6 +77,11 @@ def _describe_step_limit(limit: StepLimit) -> str:
     return f"{lengths}; it falls evenly over {plural(limit.falls_over, 'round')}"
 
 
+def _describe_voters(rule: VoterRule) -> str:
+    seats = f"{rule.count} are drawn or elected for each block, and a quorum is {rule.quorum}"
+    return f"{seats}; the seed of the lot is {rule.seed}"
+
+
 def _describe_guide(rule: GuideRule) -> str:
     factors = ", ".join(f"{factor / PPM:g}" for factor in rule.factors_ppm)
     return f"factors {factors}; trained on the root set {rule.root_set.hex()}"
@@ -90,6 +97,7 @@ _WORDINGS: Final[Mapping[str, tuple[str, Callable[[Any], str]]]] = {
     "comparison": ("comparison", _describe_comparison),
     "step_limit": ("step limit", _describe_step_limit),
     "guide": ("guide", _describe_guide),
+    "voters": ("voters", _describe_voters),
     "format": ("format", lambda ledger_format: str(ledger_format.number)),
 }
 """The label and the wording of a field of the genesis, by its name."""

@@ -42,6 +42,7 @@ from tclearn.simulation.runs.reading.history import (
     entries,
     entry_at,
     find_absent,
+    find_deciders,
 )
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
@@ -103,12 +104,15 @@ def _describe_content(row: dict[str, Any], round_name: str | None) -> str:
 def block_output(replica: Path, height: int, run: Path) -> Output:
     """Show one block with its verdicts; only the JSON has the raw statements."""
     entry = entry_at(replica, height)
-    absent = find_absent(replica, entry.block)
+    members = find_deciders(replica, height)
+    absent = find_absent(entry.block, members)
+    voters = sorted(members.committee if members else (), key=natural_sort_key)
     data = _block_as_json(entry) | {
         "replica": unescape(identify_replica(replica)),
         "absent": absent,
     }
-    return Output(_block(entry, absent, run), data)
+    data |= {"voters": voters} if voters else {}
+    return Output(_block(entry, voters, absent, run), data)
 
 
 def json_lines(replica: Path) -> Iterator[str]:
@@ -188,7 +192,9 @@ def _plain(value: Any) -> Any:
     return value
 
 
-def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator[Part]:
+def _block(
+    entry: Entry, voters: Sequence[NodeId], absent: Sequence[NodeId] | None, run: Path
+) -> Iterator[Part]:
     core = entry.block.core
     seal = entry.block.seal
     is_decided = not isinstance(core.body, Genesis)
@@ -202,6 +208,8 @@ def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator
         facts.append(
             ("poisoned by", f"{', '.join(poisoners)} (self-reported by the run, not in the ledger)")
         )
+    if voters:
+        facts.append(("voters", ", ".join(voters)))
     if is_decided:
         facts += [
             ("verdicts", count_verdicts(seal.verdicts, absent)),
@@ -315,7 +323,7 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
             facts.append(("warning", f"the file does not give this model: {error}"))
     if withdrawn is not None:
         facts.append(("with updates of", ", ".join(model_at.affected)))
-    facts.append(("next decided by", ", ".join(members)))
+    facts.append(("next decided by", list_hospitals(model_at.state.members.voters)))
 
     data = {
         "height": model_at.state.height,

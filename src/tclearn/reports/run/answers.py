@@ -43,6 +43,7 @@ def list_answers(run: RunResult, ending: RunEnding) -> list[Answer]:
     # An empty list keeps the place of a measurement that only some runs have.
     answers: dict[str, list[Text]] = {
         "ledger": [*describe_ledger(run, ending)],
+        "captured": [],
         "outages": [*describe_silences(run)],
         "lost": [],
         "attack": [*describe_attack(run, ending)],

@@ -11,8 +11,9 @@ from typing import Final
 from tclearn.analysis.ending.run_ending import LedgerStatus, RunEnding
 from tclearn.analysis.history.reasons import join_hospitals
 from tclearn.analysis.history.run_slots import explain_halt
-from tclearn.config.faults import Poison, Silence
+from tclearn.config.faults import Poison, Silence, twin_of
 from tclearn.formatting.humanize import plural
+from tclearn.simulation.adversaries.expansion import splits_committee
 from tclearn.simulation.runs.reading.results import RunResult
 
 from .accounts_part import expand_acted_faults
@@ -148,6 +149,9 @@ def _group_attackers(run: RunResult) -> dict[str, dict[str, None]]:
     for fault in expand_acted_faults(run) if accounts and accounts.faults else ():
         if fault.lies or fault.kind in ("poison", *_ATTACK_PHRASES):
             by_kind[fault.kind] |= dict.fromkeys(fault.subjects)
+    if accounts and splits_committee(run.scenario):  # a dormant twin has no account
+        twins = [name for name in by_kind.pop("twin", ()) if twin_of(name) in accounts.hospitals]
+        by_kind |= {"twin": dict.fromkeys(twins)} if twins else {}
     silent = by_kind.pop("silence", {})  # alone, that is an outage
     attacking = [name for name in silent if any(name in names for names in by_kind.values())]
     return by_kind | ({"silence": dict.fromkeys(attacking)} if attacking else {})

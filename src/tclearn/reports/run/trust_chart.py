@@ -5,7 +5,8 @@ from typing import Final
 
 from tclearn.config.faults import Crash, Poison
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.schema.quorum_sets import count_quorum
+from tclearn.config.voters import first_quorum_sets
 from tclearn.ledger.audit.attribution import ProvenFault
 from tclearn.simulation.adversaries import lying_hospitals, stopping_hospitals
 
@@ -76,7 +77,7 @@ def trust_chart(
         about=f"{_rule(scenario)} A box says how many of its entries must agree; a box inside it "
         "counts as one entry.",
         nodes=nodes,
-        quorum_sets=declared_quorum_sets(scenario.protocol, scenario.founders),
+        quorum_sets=first_quorum_sets(scenario),
     )
 
 
@@ -84,6 +85,9 @@ def _rule(scenario: Scenario) -> str:
     protocol = scenario.protocol
     if protocol.authority is not None:
         return f"All hospitals trust only {protocol.authority}."
+    if protocol.voters is not None:
+        quorum = f"{count_quorum(protocol, scenario.founders)} of the {protocol.voters}"
+        return f"Each block needs {quorum} voters that are drawn for it. This shows block 1."
     match protocol.rule:
         case "majority":
             return "Each hospital requires more than half of all hospitals."

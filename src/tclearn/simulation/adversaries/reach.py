@@ -92,7 +92,7 @@ def lacks_partition(scenario: Scenario) -> bool:
     A fork needs a partition that separates enough of these hospitals from their twins.
     """
     faults = scenario.faults
-    if scenario.notices or is_plugin(scenario.protocol.name):
+    if scenario.notices or scenario.protocol.voters or is_plugin(scenario.protocol.name):
         return False  # the declared quorums may not be those that count
     liars = collect_hospitals(fault for fault in faults if _equivocates(fault))
     if not liars or any(isinstance(fault, Split) for fault in faults):
@@ -111,6 +111,8 @@ def _equivocates(fault: Fault) -> bool:
 
 def is_halted_by_split(scenario: Scenario) -> bool:
     """Whether the partition of a split, which never heals, leaves a side without a quorum."""
+    if scenario.protocol.voters:
+        return False  # it divides only a committee that has a quorum for each side
     sets = usable_quorum_sets(scenario)
     splits = (fault for fault in scenario.faults if isinstance(fault, Split))
     parts = (part for split in splits for part in expand_split(split, scenario))

@@ -16,6 +16,7 @@ Each subpackage imports only later ones:
 `costs.py` gives each computation its simulated time, from the operations that
 `fl/models/operations.py` counts. `workers.py` runs computations side by side. `keys.py` derives
 all keys from the run's secret, and `sites.py` finds the test patients of each site.
+`committee_split.py` attacks voting committees.
 
 Terms: a *slot* is the decision on one block, and a *round* is one step of learning. The leader of a
 slot sends a *draft*, the proposed block with its files, whose subject is the *candidate*. The

@@ -9,7 +9,7 @@ decided in time. "Loss" in this module always means such a slot, never a model's
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum, unique
-from typing import Final
+from typing import Final, Literal, TypeAlias
 
 from tclearn.crypto.keys.identity import NodeId
 
@@ -195,6 +195,23 @@ class Disagreement:
     neither block nor mislead them; None if the search gave up."""
     do_intact_agree: bool | None
     """Whether no two intact hospitals decided differently; None if none is known to be intact."""
+
+
+CaptureKind: TypeAlias = Literal["halt", "fork", "quorum"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CapturedCommittee:
+    """A voting committee in which faulty hospitals had enough seats to break the run."""
+
+    kind: CaptureKind
+    """Whether they halted the ledger, forked it, or accepted a model as a whole quorum."""
+    height: int
+    """The height of the block that the committee was to decide."""
+    voters: tuple[str, ...]
+    """The members of the committee."""
+    faulty: tuple[str, ...]
+    """The attackers among them; for a halt, also those that were down."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

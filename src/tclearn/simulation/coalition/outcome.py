@@ -19,7 +19,7 @@ from tclearn.ledger.wire import Purpose
 from ..engine.findings import Ending, Invariant, InvariantFinding, Status
 from ..engine.network import Traffic
 from ..engine.payload import Work
-from .accounts import Accounts, Disagreement, SlotLoss
+from .accounts import Accounts, CapturedCommittee, Disagreement, SlotLoss
 from .evaluation import HeldOutScores
 from .learning.setup.privacy import PrivacyLoss
 from .learning.training.update_log import UpdateRow
@@ -248,8 +248,10 @@ class Outcome:
     """A description of each crash, partition, firewall, delay and dead link."""
     disagreement: Disagreement | None = None
     """The details of a violation of agreement; None if there is none."""
+    captured: tuple[CapturedCommittee, ...] = ()
+    """The first captured voting committee of each kind."""
     unadmitted: tuple[InstanceRow, ...] = ()
-    """The instances whose request to join was still open at the end; `instances` omits them."""
+    """The dormant twins, and the hospitals still asking to join; `instances` omits them."""
 
     @property
     def costs(self) -> tuple[InstanceRow, ...]:

@@ -21,14 +21,14 @@ from tclearn.fl.row_counts import RowCounts
 from tclearn.ledger.audit.summary import SUMMARY_FILE, SUMMARY_SIZE_MAX
 from tclearn.ledger.storage.durability import is_absent, read_regular
 
-from ..coalition.accounts import Accounts, Disagreement
+from ..coalition.accounts import Accounts, CapturedCommittee, Disagreement
 from ..engine.findings import Invariant, Status
 from ..screening.result import Screening
 from .errors import ReportError
 from .measurements import lazy
 from .stored.sentences import read_violation_slot
 from .summary_parts import backdoor, held_out, rounds
-from .summary_parts.accounts import loss_rows
+from .summary_parts.accounts import capture_rows, loss_rows
 from .summary_parts.cheats import (
     Cheats,
     cheat_rows,
@@ -158,6 +158,8 @@ class Summary:
     """The status of each invariant; empty until the run stops."""
     disagreement: Annotated[Disagreement | None, DependsOn.BLOCKS] = None
     """What a violation of agreement means; None without one, or if the run did not record it."""
+    captured: Annotated[tuple[CapturedCommittee, ...] | None, DependsOn.BLOCKS] = None
+    """The voting committees in which faulty hospitals had enough seats to break the run."""
     accepted: Annotated[int | None, DependsOn.BLOCKS] = None
     """Models accepted."""
     rejected: Annotated[int | None, DependsOn.BLOCKS] = None
@@ -315,6 +317,7 @@ PARTS: Final[tuple[SummaryPart[Any] | Callable[[Summary], Lines], ...]] = (
     SummaryPart("dimensions", measure_dimensions),
     lambda facts: rounds.model_rows(tally_models(facts), facts.global_score),
     SummaryPart("accounts", lambda run: run.outcome.accounts, loss_rows),
+    SummaryPart("captured", lambda run: run.outcome.captured or None, capture_rows),
     SummaryPart("outages", rounds.measure_outages, rounds.outage_rows),
     SummaryPart("unscored", describe=rounds.unscored_rows),  # known before the first round
     SummaryPart("proofs", measure_proofs),

@@ -24,6 +24,7 @@ from tclearn.ledger.format.notice import (
     RollBackNotice,
     summary,
 )
+from tclearn.ledger.membership import Membership
 from tclearn.ledger.models import AcceptedModel
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.folder_names import replica_name
@@ -111,15 +112,18 @@ def entry_at(directory: Path, height: int) -> Entry:
     raise StoreError(f"{directory} has no block at height {height}")
 
 
-def find_absent(directory: Path, block: Block) -> list[NodeId] | None:
-    """The members of a block's slot who have no verdict in it; None if the chain breaks earlier."""
-    if isinstance(block.core.body, Genesis):
-        return []
+def find_deciders(directory: Path, height: int) -> Membership | None:
+    """The members that decided a block; None for the genesis, or if the chain breaks earlier."""
+    states = (step.after for step in walk_sound(directory)) if height else ()
+    return next((state.members for state in states if state.height == height - 1), None)
+
+
+def find_absent(block: Block, members: Membership | None) -> list[NodeId] | None:
+    """The voters of a block's slot who have no verdict in it; None if they are unknown."""
+    if members is None:
+        return [] if isinstance(block.core.body, Genesis) else None
     present = {verdict.node for verdict in block.seal.verdicts}
-    for step in walk_sound(directory):
-        if step.after.height == block.core.height - 1:
-            return sorted(step.after.members.nodes.keys() - present, key=natural_sort_key)
-    return None
+    return sorted(set(members.voters) - present, key=natural_sort_key)
 
 
 def covering_checkpoint(directory: Path, height: int) -> Note:

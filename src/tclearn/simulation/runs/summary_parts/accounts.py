@@ -1,10 +1,11 @@
 """The part of a run's summary that says why rounds were lost, and who was left out for it."""
 
+from collections.abc import Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import abbreviate_names, plural
 
-from ...coalition.accounts import Accounts, Cause, LossAccount, SlotLoss
+from ...coalition.accounts import Accounts, CapturedCommittee, Cause, LossAccount, SlotLoss
 from .part import Lines
 
 _NAMES_MAX: Final = 6
@@ -17,6 +18,11 @@ _ROLES: Final = {
     Cause.UNOPENED_SUM: "missing from ",
 }
 """The words that precede the hospitals of a lost round, if its cause does not give their role."""
+_CAPTURES: Final = {
+    "halt": "enough to block every quorum",
+    "fork": "enough to fork the ledger",
+    "quorum": "a whole quorum, which accepted the model regardless of its validation",
+}
 
 
 def describe_loss(loss: SlotLoss | LossAccount) -> str:
@@ -32,6 +38,17 @@ def count_undecided(accounts: Accounts | None) -> int:
     losses = accounts.losses if accounts else ()
     with_candidate = (loss for loss in losses if loss.cause.had_candidate)
     return sum(loss.rounds for loss in with_candidate if loss.cause is not Cause.REJECTED)
+
+
+def capture_rows(captured: Sequence[CapturedCommittee]) -> Lines:
+    """Yield the faulty and the other voters of each captured committee."""
+    for committee in captured:
+        faulty, voters = committee.faulty, committee.voters
+        seats = f"{len(faulty)} of the {plural(len(voters), 'seat')} for block {committee.height}"
+        yield "captured", f"faulty hospitals held {seats}, {_CAPTURES[committee.kind]}"
+        yield "captured", f"faulty voters: {', '.join(faulty)}"
+        if others := [name for name in voters if name not in faulty]:
+            yield "captured", f"other voters: {', '.join(others)}"
 
 
 def loss_rows(accounts: Accounts) -> Lines:
