@@ -34,7 +34,7 @@ class ModelInputs:
     """How the cells of a table were read, by the number of the column."""
     file_options: Mapping[str, str]
     """The `encoding` and the `sheet` of the training files, as far as they were declared, and
-    `cells` and `decimals` under the switches `reads_cells_as_shown` and `reads_exact_decimals`."""
+    `cells`, `decimals` and `long_decimals` under the switches of `Semantics` that models store."""
     categories: Mapping[int, tuple[str, ...]]
     """All categories of each categorical column. They are private: a rare one may identify a
     patient."""

@@ -2,16 +2,22 @@
 
 import json
 import shutil
+from dataclasses import replace
 from decimal import Decimal
+from pathlib import Path
 
+import numpy as np
 import pandas as pd
 import pyarrow as arrow
 import pytest
 from pyarrow import parquet
+from torch import nn
 
 import tclearn
 from tclearn.datasets.formats.parquet import read_parquet
+from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.simulation.runs.reading.cohort import split_as_recorded
+from tclearn.simulation.runs.stored.preprocessing_file import read_preprocessing
 from tests.support.places import ROOT
 
 pytestmark = pytest.mark.slow
@@ -52,6 +58,21 @@ def test_an_earlier_model_keeps_its_predictions_on_decimals():
     expected = json.loads((STORED / "predicted.json").read_text())
     predicted = tclearn.load_run("wards").model().predict("wards.parquet")
     assert predicted[:12, 1].tolist() == pytest.approx(expected, abs=1e-6)
+
+
+def test_only_a_new_model_tells_long_decimal_codes_apart():
+    rows = np.arange(400)
+    codes = arrow.array([Decimal(10**17 + int(row % 2)) for row in rows], arrow.decimal128(38, 0))
+    columns = {"code": codes, "x": np.sin(rows), "ill": 1 * (rows % 2 + np.cos(rows) > 0.5)}
+    parquet.write_table(arrow.table(columns), "codes.parquet")
+    data = "{source: codes.parquet, label: ill, patient: each-row, columns: {categories: [code]}}"
+    Path("s.yaml").write_text(f"scenario: s\nhospitals: 2\nrounds: 1\ndata: {data}", "utf-8")
+    run = tclearn.run("s.yaml", "codes", settings=["training.baselines=none"], workers=1)
+    assert run.model().tensor("codes.parquet")[:2, 0].tolist() == [0, 1]
+
+    inputs = read_preprocessing(run.path, run.reference.state.genesis)
+    earlier = PreprocessingModel(replace(inputs, file_options={"decimals": "exact"}), nn.Identity())
+    assert earlier.tensor("codes.parquet")[:2, 0].tolist() == [0, 0]
 
 
 def test_a_new_model_predicts_decimals_as_it_does_their_texts():

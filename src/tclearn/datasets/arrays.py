@@ -31,7 +31,7 @@ from .cells.names import Names, concatenate_names, rename_names
 from .cells.usual_markers import AMBIGUOUS_MARKERS, is_missing_marker
 from .merged_sites import name_sites
 from .semantics import CURRENT_SEMANTICS, Semantics
-from .shared_ids import find_shared_rows, report_shared_ids
+from .shared_ids import find_rounded_ids, find_shared_rows, report_shared_ids
 
 SIZE_BYTES_MAX = 4 * 2**30
 """The largest total size of a file's arrays, unpacked."""
@@ -92,6 +92,7 @@ class _Part(NamedTuple):
     targets: _Array | None
     sites: _Array | None
     patients: _Array | None
+    id_findings: tuple[Finding, ...]
     reserved: int
     """The set for which the file reserves these rows: `FREE`, `FOR_G` or `FOR_T`."""
 
@@ -287,6 +288,9 @@ def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> lis
         else:
             values, shape = _read_rows(path, name, arrays.pop(name), targets)
         columns = {"labels": labels, "sites": f"{prefix}sites", "patients": f"{prefix}patients"}
+        id_findings = tuple(
+            find_rounded_ids("patients", arrays.get(columns["patients"], np.ones(0)))
+        )
         per_row = {
             role: _read_column(path, member, arrays.pop(member), len(values))
             for role, member in columns.items()
@@ -302,6 +306,7 @@ def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> lis
                 targets=None if targets is None else _read_targets(path, targets, len(values)),
                 sites=per_row.get("sites"),
                 patients=per_row.get("patients"),
+                id_findings=id_findings,
                 reserved=reserved,
             )
         )
@@ -519,4 +524,5 @@ def _number_patients(
         scopes, remedy = sites, "give each patient one site, or join those sites under data.merge"
     shared = [ids.texts[code] for code in ids.codes[find_shared_rows(ids.codes, scopes)]]
     patients = np.unique(scopes * len(ids.texts) + codes, return_inverse=True)[1]
-    return patients, report_shared_ids(shared, remedy)
+    rounded = [stop for part in parts for stop in part.id_findings]
+    return patients, (*rounded[:1], *report_shared_ids(shared, remedy))

@@ -14,6 +14,7 @@ _RELEASE_0_14: Final = replace(
     number=13,
     reads_cells_as_shown=False,
     reads_exact_decimals=False,
+    keeps_long_decimals=False,
     uses_all_images=False,
     hides_rare_numbers=False,
 )

@@ -107,6 +107,9 @@ class Semantics:
     reads_exact_decimals: bool = True
     """A Parquet decimal is the nearest float; models store this in their `file_options`. Up to
     0.16.0, 999 could become 999.0000000000001, which the models of those runs still expect."""
+    keeps_long_decimals: bool = True
+    """Whole decimals that a float would round keep every digit; models store this in their
+    `file_options`. Up to 0.17.0, long codes could merge, which the models of those runs expect."""
 
     # Images
     pairs_masks_anywhere: bool = True

@@ -1,8 +1,10 @@
-"""Reports ids that occur at several sites. Readers take them for different patients."""
+"""Reports ids that do not tell patients apart: several sites share them, or they were rounded."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from tclearn.fl.data.dataset import Labels, Rows
 from tclearn.fl.data.findings import STOP, Finding
@@ -22,3 +24,16 @@ def report_shared_ids(ids: Sequence[str], remedy: str) -> tuple[Finding, ...]:
         f"Confirm this if each numbers its own patients. If they are the same people, {remedy}"
     )
     return (Finding("site-ids", text, STOP),) if len(ids) else ()
+
+
+def find_rounded_ids(name: str, ids: NDArray[Any]) -> Iterator[Finding]:
+    """Yield a stop that cannot be confirmed if floating-point ids exceed their exact range."""
+    if (
+        ids.dtype.kind == "f"
+        and (abs(ids) >= (limit := 2 ** (np.finfo(ids.dtype).nmant + 1))).any()
+    ):
+        text = (
+            f"the ids are stored as {ids.dtype}, which rounds them from {limit} on, so one id may "
+            "be several patients; export them from their source again, as integers or text"
+        )
+        yield Finding(name, text, STOP, code="unreadable")

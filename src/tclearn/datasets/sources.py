@@ -122,7 +122,7 @@ def read_stored_table(path: Path, spec: TableSpec, *, keeps_empty: bool = False)
     if suffix == ".parquet":
         from .formats.parquet import read_parquet
 
-        table = read_parquet(path, is_exact=spec.semantics.reads_exact_decimals)
+        table = read_parquet(path, semantics=spec.semantics)
         return replace(table, decimal=spec.decimal)
     if suffix in STATISTICAL_FORMATS:
         from .formats.statistical import read_statistical

@@ -11,11 +11,12 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import LogisticModel, MlpModel, ModuleModel
 from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.config.user_code.plugins import load_plugin
+from tclearn.crypto.digest import sha256
 from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.fl.data.model_inputs import ModelInputs
 from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import FlError, SpecError
-from tclearn.fl.evaluation.cut_off import CutOff, choose_cut_off
+from tclearn.fl.evaluation.cut_off import CutOff, choose_cut_off, fit_risk_offset
 from tclearn.fl.models.model import ModelSpec, as_module
 from tclearn.fl.models.model_files import from_bytes, read_model_spec, to_bytes
 from tclearn.fl.models.onnx import to_onnx, try_graph
@@ -34,7 +35,7 @@ from tclearn.simulation.runs.reading.models import (
     find_inputs,
     rebuild_net,
 )
-from tclearn.simulation.runs.stored.preprocessing_file import read_cut_off
+from tclearn.simulation.runs.stored.preprocessing_file import read_cut_off, read_risk_offsets
 from tclearn.simulation.runs.stored.recorded import locate_run_data
 
 from .errors import ExportError
@@ -70,17 +71,24 @@ def find_cut_off(
     if inputs is None or len(classes := inputs.description["classes"]) != 2:
         return None
     stored = read_cut_off(run, chain.genesis, file)
-    cut_off = _choose_on_data(scenario, run, chain, file) if stored is None else CutOff(stored)
+    offsets = read_risk_offsets(run, chain.genesis)
+    if stored is None:
+        cut_off = _choose_on_data(scenario, run, chain, file, has_offset=bool(offsets))
+    else:
+        cut_off = CutOff(stored, offsets.get(sha256(file).hex(), 0.0))
     if cut_off is None:
         return None
     return {
         "positive": classes[1],
         "probability": cut_off.probability,
         "log_odds": cut_off.log_odds,
+        **({"risk_offset": cut_off.risk_offset} if cut_off.risk_offset else {}),
     }
 
 
-def _choose_on_data(scenario: Scenario, run: Path, chain: ChainState, file: bytes) -> CutOff | None:
+def _choose_on_data(
+    scenario: Scenario, run: Path, chain: ChainState, file: bytes, *, has_offset: bool
+) -> CutOff | None:
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         return None
@@ -93,7 +101,9 @@ def _choose_on_data(scenario: Scenario, run: Path, chain: ChainState, file: byte
             evaluation_batch=scenario.validation.batch_size,
             is_portable=is_portable(scenario, spec),
         )
-        return choose_cut_off(spec, from_bytes(spec, file), cohort.global_set)
+        weights = from_bytes(spec, file)
+        offset = fit_risk_offset(spec, weights, cohort.global_set) if has_offset else 0.0
+        return choose_cut_off(spec, weights, cohort.global_set, offset)
     except ScenarioError, FlError:
         return None
 
@@ -176,4 +186,4 @@ def _rebuild(
         return spec, draw_features(spec.input_count)
     if inputs is not None:
         return rebuild_net(scenario, run, inputs)
-    raise ExportError(f"the data of {run} were not found, and the model depends on their format")
+    raise ExportError(f"the data of {run} are missing or changed, and the model needs their format")

@@ -140,12 +140,15 @@ class ResultRounding:
                 return math.inf
             for name, models in exact.items():
                 pairs = zip(models, trained[name], strict=True)
-                moves += (self._measure_move(model, weights, error) for model, weights in pairs)
+                moves += (self._measure_move(*pair, error, is_baseline=True) for pair in pairs)
         return max(moves)
 
-    def _measure_move(self, exact: HeldOutModel, weights: Weights, error: float) -> float:
+    def _measure_move(
+        self, exact: HeldOutModel, weights: Weights, error: float, *, is_baseline: bool = False
+    ) -> float:
         """The largest change of any score on T, if some weights are disturbed."""
-        disturbed = score_held_out(self.inputs.coalition, _disturb(weights, error))
+        weights = _disturb(weights, error)
+        disturbed = score_held_out(self.inputs.coalition, weights, is_baseline=is_baseline)
         pairs = zip(self._list_scores(exact), self._list_scores(disturbed), strict=False)
         return max(abs((before or 0) - (after or 0)) for before, after in pairs)
 
@@ -161,6 +164,7 @@ class ResultRounding:
                 yield model.rows.score(metric, rows)
         if model.rows.cut_off is not None:
             yield PPM * model.rows.cut_off.probability
+        yield PPM * model.rows.risk_offset
 
 
 def _disturb(weights: Weights, error: float) -> Weights:

@@ -60,6 +60,8 @@ class Table:
     """Columns that only number the rows: no feature unless a scenario names them."""
     categories: frozenset[str] = frozenset()
     """Columns that hold categories, as the file itself says."""
+    half_floats: frozenset[str] = frozenset()
+    """Columns that the file stores in 16 bits; their cells are float64."""
     remarks: tuple[str, ...] = ()
     """Warnings about skipped content."""
     skipped: Mapping[str, str] = field(default_factory=dict)

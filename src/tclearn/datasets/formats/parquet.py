@@ -7,15 +7,16 @@ from typing import Any, Final
 
 import numpy as np
 import pyarrow as arrow
-from pyarrow import parquet
+from pyarrow import compute, parquet
 
 from tclearn.errors import raise_if_out_of_memory
 from tclearn.fl.errors import DataError
 from tclearn.text import normalise_text
 
 from ..cells.buffers import text_array
-from ..cells.table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, normalise_column
+from ..cells.table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, normalise_column, try_cast
 from ..files.contents import FILE_BYTES_MAX
+from ..semantics import CURRENT_SEMANTICS, Semantics
 from .non_data_rows import mark_index_columns
 
 CELL_COUNT_MAX: Final = FILE_BYTES_MAX // 8
@@ -23,7 +24,9 @@ CELL_COUNT_MAX: Final = FILE_BYTES_MAX // 8
 because Parquet compresses repeated values."""
 
 
-def read_parquet(path: Path, rows_max: int = ROW_COUNT_MAX, *, is_exact: bool = True) -> Table:
+def read_parquet(
+    path: Path, rows_max: int = ROW_COUNT_MAX, *, semantics: Semantics = CURRENT_SEMANTICS
+) -> Table:
     """Read a Parquet file; a row's number takes the place of its line.
 
     Raises:
@@ -40,10 +43,10 @@ def read_parquet(path: Path, rows_max: int = ROW_COUNT_MAX, *, is_exact: bool = 
         raise_if_out_of_memory(error)
         reason = str(error).partition("\n")[0]
         raise DataError(f"{path}: not a readable Parquet file ({reason}); write it again") from None
-    return typed_table(path, arrow_table, is_exact=is_exact)
+    return typed_table(path, arrow_table, semantics)
 
 
-def typed_table(path: Path, arrow_table: Any, *, is_exact: bool = True) -> Table:
+def typed_table(path: Path, arrow_table: Any, semantics: Semantics = CURRENT_SEMANTICS) -> Table:
     """Convert a `pyarrow.Table`, using its pandas metadata on the index.
 
     Raises:
@@ -55,7 +58,7 @@ def typed_table(path: Path, arrow_table: Any, *, is_exact: bool = True) -> Table
         if not name or names.count(name) > 1:
             what = f"column {name!r} appears twice" if name else "a column has no name"
             raise DataError(f"{path}: {what}; rename it")
-        cells = _simplify_column(column.combine_chunks(), is_exact=is_exact)
+        cells = _simplify_column(column.combine_chunks(), semantics)
         if cells is None:
             content = "lists or records" if arrow.types.is_nested(column.type) else "binary data"
             skipped[name] = f"column {name!r} contains {content}"
@@ -77,6 +80,11 @@ def typed_table(path: Path, arrow_table: Any, *, is_exact: bool = True) -> Table
         decimal=None,
         index=tuple(name for name in columns if name in index),
         skipped=skipped,
+        half_floats=frozenset(
+            name
+            for name, kind in zip(names, arrow_table.schema.types, strict=True)
+            if arrow.types.is_float16(kind)
+        ),
         remarks=tuple(f"{reason}, and is skipped" for reason in skipped.values()),
         categories=frozenset(
             {
@@ -103,14 +111,18 @@ def _read_pandas_metadata(schema: Any) -> tuple[list[str], list[str]]:
     return [], []
 
 
-def _simplify_column(column: Column, *, is_exact: bool) -> Column | None:
+def _simplify_column(column: Column, semantics: Semantics) -> Column | None:
     """Return a column as text, numbers, booleans or times; None for any other type."""
     kind = column.type
     if arrow.types.is_dictionary(kind):
         column = column.dictionary_decode()
         kind = column.type
-    if arrow.types.is_decimal(kind) and is_exact:  # a direct cast makes 999.0000000000001 of 999
-        column = column.cast(arrow.string())
+    if arrow.types.is_decimal(kind) and semantics.keeps_long_decimals:
+        is_long = (compute.max(compute.abs(column)).as_py() or 0) >= 2**53
+        if is_long and (whole := try_cast(column, arrow.decimal256(76, 0))) is not None:
+            return normalise_column(whole.cast(arrow.string()))
+    if arrow.types.is_decimal(kind) and semantics.reads_exact_decimals:
+        column = column.cast(arrow.string())  # a direct cast makes 999.0000000000001 of 999
     if arrow.types.is_decimal(kind) or arrow.types.is_float16(kind):
         return column.cast(arrow.float64())
     if arrow.types.is_timestamp(kind) and kind.tz is not None:

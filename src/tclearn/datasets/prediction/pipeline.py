@@ -19,6 +19,7 @@ from tclearn.fl.data import FittedPreprocessing
 from tclearn.fl.data.model_inputs import ModelInputs, extract_inputs
 from tclearn.fl.data.normalisation import CONSTANT_BELOW
 from tclearn.fl.errors import DataError
+from tclearn.fl.evaluation.cut_off import add_risk_offset
 from tclearn.fl.tasks import is_built_in
 from tclearn.fl.training.process_settings import TURN, borrowed_settings, on_one_thread
 
@@ -101,6 +102,9 @@ class PreprocessingModel(nn.Module):
     `tensor` builds it from a data frame. The output is the model's own, such as a logit for each
     class; `preprocessing["outputs"]` describes it.
     """
+
+    risk_offset: float = 0.0
+    """What `predict` adds to the log odds of a private model, to correct its mean risk."""
 
     index: torch.Tensor
     missing_codes: torch.Tensor
@@ -227,7 +231,7 @@ class PreprocessingModel(nn.Module):
         is_custom = not is_built_in(self._task)
 
         def compute(model: nn.Module, rows: torch.Tensor) -> torch.Tensor:
-            outputs: torch.Tensor = model(self._prepare(rows).contiguous())
+            outputs = add_risk_offset(model(self._prepare(rows).contiguous()), self.risk_offset)
             return outputs if is_custom else self._task.predict(outputs)
 
         results = torch.cat(map_batches(compute, self.model, batches, thread_count))
@@ -398,7 +402,7 @@ class PreprocessingModel(nn.Module):
     def _describe_table(self, column: str) -> TableSpec:
         """Return how the training files were read, for a new table that has this column."""
         has_codebooks = all(rule.codebook is not None for rule in self._rules.values())
-        # A model without codebooks predates all of these switches. The last two are newer still.
+        # A model without codebooks predates all of these switches. The last three are newer still.
         semantics = replace(
             CURRENT_SEMANTICS,
             uses_codebooks=has_codebooks,
@@ -408,6 +412,7 @@ class PreprocessingModel(nn.Module):
             keeps_long_durations=has_codebooks,
             reads_cells_as_shown="cells" in self._file_options,
             reads_exact_decimals="decimals" in self._file_options,
+            keeps_long_decimals="long_decimals" in self._file_options,
         )
         return TableSpec(
             column,

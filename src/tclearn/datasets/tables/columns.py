@@ -111,6 +111,7 @@ def build_dataset(
     cells = "as shown" if spec.semantics.reads_cells_as_shown else None
     options = {"encoding": spec.encoding, "sheet": spec.sheet, "cells": cells}
     options["decimals"] = "exact" if spec.semantics.reads_exact_decimals else None
+    options["long_decimals"] = "exact" if spec.semantics.keeps_long_decimals else None
     return Dataset(
         name,
         measurements,

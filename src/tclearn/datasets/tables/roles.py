@@ -8,6 +8,7 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Final
 
 import numpy as np
+import pyarrow as arrow
 
 from tclearn.fl.columns.missing_values import MissingValues, as_number
 from tclearn.fl.data.dataset import Labels
@@ -15,6 +16,7 @@ from tclearn.fl.data.findings import Finding
 from tclearn.fl.errors import DataError
 from tclearn.text import fold_text, group_spellings, quote_cell
 
+from ..cells.buffers import to_numpy
 from ..cells.codes import (
     code_as_number,
     have_equal_numbers,
@@ -35,7 +37,7 @@ from ..cells.redcap import explain_row
 from ..cells.table import Table, is_text
 from ..cells.usual_markers import may_be_name
 from ..merged_sites import name_sites
-from ..shared_ids import find_shared_rows, report_shared_ids
+from ..shared_ids import find_rounded_ids, find_shared_rows, report_shared_ids
 from .spec import TableSpec
 from .targets import read_values
 
@@ -167,7 +169,17 @@ def read_patients(
     if without_id:
         remarks.append(f"{without_id} rows have no {name!r}; each counts as a separate patient")
     remedy += ". If an id means unknown, add it to data.missing.where"
-    return patients, tuple(remarks), report_shared_ids(shared, remedy)
+    rounded = [stop for table in tables for stop in _find_rounded(table, name, spec)]
+    return patients, tuple(remarks), (*rounded[:1], *report_shared_ids(shared, remedy))
+
+
+def _find_rounded(table: Table, name: str, spec: TableSpec) -> Iterator[Finding]:
+    """Find floating-point ids that may have lost digits. Stored runs must still read them."""
+    column = table.cells(name)
+    if arrow.types.is_floating(column.type):
+        ids = to_numpy(column, np.float64)[read_names(column, spec.gaps(name)).codes >= 0]
+        bit_count = 16 if name in table.half_floats else column.type.bit_width
+        yield from find_rounded_ids(name, ids.astype(f"float{bit_count}"))
 
 
 def _warn_of_placeholder(tables: Sequence[Table], name: str, patients: Labels) -> Iterator[str]:

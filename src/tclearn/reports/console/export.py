@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from tclearn.simulation.runs.summary_parts.performance import describe_cut_off
+from tclearn.simulation.runs.summary_parts.performance import describe_cut_off, describe_risk_offset
 
 
 def cut_off_facts(
@@ -12,7 +12,10 @@ def cut_off_facts(
     """Describe the cut-off of an exported model of two classes."""
     if cut_off is not None:
         above = describe_cut_off(cut_off["probability"])
-        return [("cut-off", f"{cut_off['positive']} above the {above}")]
+        facts = [("cut-off", f"{cut_off['positive']} above the {above}")]
+        if offset := cut_off.get("risk_offset"):
+            facts.append(("risk offset", f"not in the files; add {describe_risk_offset(offset)}"))
+        return facts
     if preprocessing is not None and len(preprocessing["classes"]) == 2:
         needs = "that needs the data of the run, and --allow-code for a custom model"
         return [("cut-off", f"none was chosen on G; {needs}")]
@@ -22,7 +25,7 @@ def cut_off_facts(
 def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]]:
     """Describe the input and output of an exported model."""
     if preprocessing is None:
-        return [("input", "unknown: the data of the run were not found, so nothing is scaled")]
+        return [("input", "unknown: the run's data are missing or changed, so nothing is scaled")]
     shape = preprocessing["image_shape"]
     count = len(preprocessing["columns"])
     columns = (

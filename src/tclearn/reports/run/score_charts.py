@@ -14,6 +14,7 @@ from tclearn.simulation.runs.summary_parts.performance import (
     SiteScore,
     describe_cut_off,
     describe_risk,
+    describe_risk_offset,
     describe_score,
     name_metric,
 )
@@ -161,6 +162,8 @@ def score_table(run: RunResult) -> Iterator[Table]:
     is_shown = (None, metrics[0]) in shown
     if is_shown and run.facts.performance and (risk := describe_risk(run.facts.performance)):
         about += f" Mean risk: {risk}."
+    if run.facts.performance and (offset := run.facts.performance.risk_offset):
+        about += f" The scores include a risk offset of {describe_risk_offset(offset)}."
     if len(shown) < len(stated):
         about += (
             f" Scores of fewer than {ROWS_MIN} rows are only in {SCORES_FILE}, and so are those "

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from tclearn.config.scenario import Scenario
 from tclearn.fl.attacks.attack import Target
 from tclearn.fl.defences.certified_robustness import attack_radius, certified_share
-from tclearn.fl.evaluation.performance import Evaluation
+from tclearn.fl.evaluation.performance import Evaluation, Metric, evaluate_rows
 from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model import Weights
 from tclearn.fl.models.model_files import from_bytes
@@ -131,6 +131,9 @@ def with_baseline_models(
 def score_on_test(coalition: Coalition, weights: Weights) -> int:
     """The score of a model on T, in millionths."""
     plan, test_set = coalition.plan, coalition.cohort.test_set
+    if offset := plan.fit_risk_offset(weights):
+        metric = Metric(plan.reported_score, plan.reported_score)
+        return evaluate_rows(plan.model, weights, test_set, [metric], offset).score_all(metric)
     return evaluate(plan.model, weights, test_set, plan.reported_score)
 
 

@@ -47,8 +47,10 @@ def quality_score(plan: TrainingPlan) -> Score:
     return plan.reported_score
 
 
-def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
-    """Score a model on T.
+def score_held_out(
+    coalition: Coalition, weights: Weights, *, is_baseline: bool = False
+) -> HeldOutModel:
+    """Score a model on T. A baseline trains without clipping, so it gets no risk offset.
 
     Raises:
         DataError: T has no score.
@@ -70,8 +72,10 @@ def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
         return HeldOutModel(treated.score_all(Metric(quality, quality)), outcomes, None, tallies)
     metrics = list_metrics(spec, reported)
     by_class = [Metric(name, "accuracy", label) for name, label in classes.items()]
-    rows = evaluate_rows(spec, weights, test_set, [*metrics, *by_class, Metric(quality, quality)])
-    rows = replace(rows, cut_off=choose_cut_off(spec, weights, coalition.cohort.global_set))
+    offset = 0 if is_baseline else coalition.plan.fit_risk_offset(weights)
+    tallied = [*metrics, *by_class, Metric(quality, quality)]
+    rows = evaluate_rows(spec, weights, test_set, tallied, offset)
+    rows = replace(rows, cut_off=choose_cut_off(spec, weights, coalition.cohort.global_set, offset))
     recalls = {metric.name: rows.score_all(metric) for metric in by_class}
     planted = list_planted(coalition)
     at_cut_off = {}
@@ -82,6 +86,6 @@ def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
         recalls=recalls,
         rows=rows,
         tallies=rows.tallies[quality],
-        triggers=measure_triggers(coalition, weights, planted),
+        triggers=measure_triggers(coalition, weights, planted, is_baseline=is_baseline),
         triggers_at_cut_off=at_cut_off,
     )

@@ -3,9 +3,9 @@
 from dataclasses import dataclass, field
 
 from tclearn.config.scenario import Scenario
-from tclearn.fl.evaluation.scoring import evaluate
 from tclearn.fl.models.model_files import from_bytes
 from tclearn.simulation.coalition.bootstrap import Coalition
+from tclearn.simulation.coalition.evaluation import score_on_test
 from tclearn.simulation.coalition.outcome import BlockView, OnBlock
 
 from ..measures import Fidelity
@@ -54,5 +54,4 @@ class Watcher:
     def _score(self, height: int, file: bytes) -> None:
         plan, test_set = self.coalition.plan, self.coalition.cohort.test_set
         if self.scores_test_set and len(test_set) and height not in self.test_scores:
-            weights = from_bytes(plan.model, file)
-            self.test_scores[height] = evaluate(plan.model, weights, test_set, plan.reported_score)
+            self.test_scores[height] = score_on_test(self.coalition, from_bytes(plan.model, file))

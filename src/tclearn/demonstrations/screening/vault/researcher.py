@@ -32,12 +32,13 @@ def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:
     weights, bias = (
         (parameter[1] - parameter[0]).detach() for parameter in prepared.model.parameters()
     )
-    folded = fold_weights(weights.tolist(), float(bias), prepared.preprocessing)
+    offset = prepared.risk_offset
+    folded = fold_weights(weights.tolist(), float(bias) + offset, prepared.preprocessing)
     cut_off = recorded_cut_off(run.reference)
     return ModelFile(
         public.owner,
         prepared.classes[1],
         encrypt_weights(folded, public.encryption),
         model_columns(prepared.preprocessing),
-        None if cut_off is None else round(cut_off.log_odds * PPM),
+        None if cut_off is None else round((cut_off.log_odds + offset) * PPM),
     )

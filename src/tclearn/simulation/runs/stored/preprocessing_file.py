@@ -1,6 +1,6 @@
 """The file with a run's fitted preprocessing. It names rare categories, so it is never shared.
 
-At the end of the run, it also gets the cut-off of the final model.
+At the end of the run, it also gets the cut-off and the risk offset of the final model.
 
 Its digest covers the genesis, which shows a damaged file and one of another run. That is no
 signature: whoever can write to the run can also compute it.
@@ -38,10 +38,12 @@ def write_preprocessing(
     inputs: ModelInputs | None,
     genesis: Genesis,
     cut_offs: Mapping[bytes, float] | None = None,
+    risk_offset: tuple[bytes, float] = (b"", 0.0),
 ) -> None:
     """Store how a run has read and prepared its data, for its owner alone.
 
     `cut_offs` are log odds, by the file with the weights for which each was chosen.
+    `risk_offset` comes with that file too, and is stored unless it is 0.
     """
     if inputs is None:
         return
@@ -56,6 +58,8 @@ def write_preprocessing(
         "target_scale": [task.means, task.deviations] if isinstance(task, Regression) else None,
         "cut_offs": {sha256(model).hex(): cut_off for model, cut_off in (cut_offs or {}).items()},
     }
+    if risk_offset[1]:
+        content["risk_offsets"] = {sha256(risk_offset[0]).hex(): risk_offset[1]}
     if inputs.image_profile != ImageProfile():
         content["image_profile"] = profile = asdict(inputs.image_profile)
         if not profile["inverts_white_zero"]:
@@ -73,8 +77,8 @@ def match_earlier_reading(directory: RunDirectory, run: Path, genesis: Genesis) 
         if ours and (theirs := read_preprocessing(run, genesis)) is not None:
             if not theirs.image_profile.inverts_white_zero:
                 ours.get("image_profile", {}).pop("inverts_white_zero", None)
-            if "decimals" not in theirs.file_options:
-                ours["file_options"].pop("decimals", None)
+            for mark in {"decimals", "long_decimals"} - theirs.file_options.keys():
+                ours["file_options"].pop(mark, None)
             _write(directory, ours, genesis)
 
 
@@ -103,6 +107,11 @@ def read_cut_off(run: Path, genesis: Genesis, model: bytes) -> float | None:
         return None if log_odds is None else float(log_odds)
 
     return _read(run, genesis, decode)
+
+
+def read_risk_offsets(run: Path, genesis: Genesis) -> Mapping[str, float]:
+    """Return the stored risk offsets by the SHA-256 of their weights; a missing one is 0."""
+    return _read(run, genesis, lambda content: dict(content.get("risk_offsets", {}))) or {}
 
 
 def parse_content(file: bytes) -> Any:

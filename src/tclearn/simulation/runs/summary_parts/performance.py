@@ -79,6 +79,8 @@ class Performance:
     cut_off: Annotated[float | None, DependsOn.FINAL_MODEL] = None
     """The probability of the positive class that separates two classes best on the shared
     validation set G."""
+    risk_offset: Annotated[float | None, DependsOn.FINAL_MODEL] = None
+    """What a private model's predictions add to its log odds; None if nothing."""
     mean_risk: Annotated[float | None, DependsOn.FINAL_MODEL] = None
     """The mean predicted probability of the positive class on T."""
     observed_rate: float | None = None
@@ -118,6 +120,8 @@ def risk_rows(performance: Performance) -> Lines:
     """Yield the lines on the positive class: its mean risk, and the scores at the cut-off."""
     if risk := describe_risk(performance):
         yield "mean risk", risk
+    if performance.risk_offset:
+        yield "risk offset", describe_risk_offset(performance.risk_offset)
     if performance.cut_off is not None:
         scores = ", ".join(
             f"{score.metric.removesuffix(_AT_CUT_OFF)} {describe_score(score)}"
@@ -133,6 +137,12 @@ def describe_risk(performance: Performance) -> str:
     if performance.mean_risk is None or performance.observed_rate is None:
         return ""
     return compare_risk(performance.positive, performance.mean_risk, performance.observed_rate)
+
+
+def describe_risk_offset(offset: float) -> str:
+    """Describe the correction of a private model's mean risk, with its limits."""
+    limits = "fitted on G, so outside epsilon; a single patient's risk can still be off"
+    return f"{offset:+.3f} on the log odds, {limits}"
 
 
 def compare_risk(name: str | None, mean_risk: float, rate: float) -> str:

@@ -10,7 +10,8 @@ from dataclasses import replace
 from typing import Any
 
 from tclearn.config.scenario import Scenario
-from tclearn.fl.models.model_files import without_extras
+from tclearn.fl.evaluation.cut_off import choose_cut_off
+from tclearn.fl.models.model_files import from_bytes, without_extras
 from tclearn.formatting.humanize import finite_or_none
 from tclearn.ledger.storage.folder_names import replica_name, unescape
 
@@ -78,14 +79,17 @@ def write_results(
 def _write_final_preprocessing(
     directory: RunDirectory, coalition: Coalition, outcome: Outcome
 ) -> None:
-    """Store the preprocessing with the cut-off of the scored model, so that exports need no G."""
+    """Store the preprocessing with the final cut-off and risk offset, so that users need no G."""
     scored = None if outcome.on_test is None else outcome.on_test.rows
-    cut_offs = {}
-    if scored is not None and scored.cut_off is not None:
-        cut_offs[without_extras(outcome.model)] = scored.cut_off.log_odds
-    write_preprocessing(
-        directory, coalition.cohort.describe_inputs(), coalition.genesis_content, cut_offs
-    )
+    plan, model = coalition.plan, without_extras(outcome.model)
+    cut_off, offset = (None, 0.0) if scored is None else (scored.cut_off, scored.risk_offset)
+    if scored is None and plan.has_risk_offset:  # predictions need it without a test set too
+        weights = from_bytes(plan.model, model)
+        offset = plan.fit_risk_offset(weights)
+        cut_off = choose_cut_off(plan.model, weights, plan.global_set)
+    cut_offs = {} if cut_off is None else {model: cut_off.log_odds}
+    inputs = coalition.cohort.describe_inputs()
+    write_preprocessing(directory, inputs, coalition.genesis_content, cut_offs, (model, offset))
 
 
 def summarise_outcome(beginning: Summary, outcome: Outcome) -> Summary:
