@@ -285,8 +285,6 @@ def test_no_real_table_is_stopped_or_told_to_recode(name):
     is_number = name in ("azpro", "opt-depth", "fcon") or len(table.outcomes) > 1
     outcome = f"targets={[*table.outcomes]}" if is_number else f"label={table.outcomes[0]}"
     settings = [outcome, f"site={table.site}", f"columns.drop={[*table.unused]}"]
-    if name == "aids":  # the patients with one date of death have one outcome, as with an id
-        settings.append("confirmed=no-id:death")
     path = str(SHARED / "data" / table.file)
     check = check_with_roles(path, [*(f"data.{setting}" for setting in settings), *table.settings])
     assert len(check.dataset.site_names) > 1

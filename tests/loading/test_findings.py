@@ -182,7 +182,7 @@ def test_a_code_for_an_unknown_target_costs_its_rows(code):
 )
 def test_a_leak_is_left_out(outcome, leak):
     save(outcome=outcome, x=leak)
-    assert generate("data.confirmed=no-id:x").columns.drop == ("x",)
+    assert generate().columns.drop == ("x",)
 
 
 @pytest.mark.parametrize(
@@ -267,9 +267,9 @@ def test_a_nearly_empty_column_that_is_kept_has_its_code_declared():
 
 def test_a_leak_that_is_kept_has_its_code_declared():
     save(x=np.where(EVERY < 12, 999, BMI + 30 * ILL))
-    dropped, kept = generate("data.confirmed=no-id:x"), generate("data.confirmed=x")
+    dropped, kept = generate(), generate("data.confirmed=x")
     assert (dropped.columns.drop, dropped.missing.where) == (("x",), {})
-    assert len(check_with_roles("t.csv", ["data.confirmed=no-id:x"]).comments) == 1
+    assert len(check_with_roles("t.csv").comments) == 1
     assert (kept.columns.drop, kept.missing.where) == ((), {"x": ("999",)})
 
 
@@ -282,7 +282,7 @@ def test_a_real_999_does_not_make_a_value_of_another_code():
 
 def test_a_leak_that_is_the_only_feature_is_a_stop():
     save(marker=ILL)
-    assert list_stops() == ["marker"]
+    assert list_stops() == ["identical-rows", "marker"]
 
 
 @pytest.mark.parametrize("is_lower", [SOME, WEST], ids=["typed", "by site"])
@@ -354,7 +354,7 @@ def test_a_declaration_has_a_comment_and_is_undone_as_it_says():
     ],
 )
 def test_an_ambiguous_column_is_a_stop_until_it_is_confirmed(name, values):
-    save(**{name: values})
+    save(**{"marker": Z.round(4), name: values})  # rows that repeat with one outcome would stop too
     assert list_stops() == [name]
     assert generate(f"data.confirmed={name}").confirmed == (name,)
 

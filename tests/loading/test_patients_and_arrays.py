@@ -1,16 +1,20 @@
 """All kinds of data are asked who their patients are, and each answer gives the right split."""
 
 import shlex
+from decimal import Decimal
 from itertools import pairwise
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import pyarrow as arrow
 import pytest
 from PIL import Image
+from pyarrow import parquet
 from sklearn.datasets import load_breast_cancer, load_digits
 
 from tclearn.config.errors import DataMismatchError
+from tclearn.datasets.formats.parquet import read_parquet
 from tclearn.fl.data.findings import REMARK
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import load_dataset, read_data, split_cohort
@@ -29,6 +33,7 @@ Y = RNG.integers(2, size=400)
 OF_PATIENT = RNG.permutation(np.arange(40) % 2)[WHO]
 TABLE = "source: t.csv, label: outcome, patient: each-row"
 ARRAY = "source: t.npz, patient: each-row"
+ONE_STOP = [("other", "predictive-columns")]
 
 
 @pytest.fixture(autouse=True)
@@ -113,15 +118,39 @@ def test_token_ids_are_neither_codes_nor_leaks():
 def test_flattened_pixels_stop_only_if_they_alone_give_the_class(class_count, factor):
     pixels, labels = load_digits(n_class=class_count, return_X_y=True)
     np.savez("t.npz", features=(factor * pixels).astype(np.uint8), labels=labels)
-    centre = [("leak", "x28"), ("leak", "x36")]  # it is empty in a 0, and filled in a 1
-    assert list_stops(ARRAY) == (centre if class_count == 2 else [])
+    assert list_stops(ARRAY) == (ONE_STOP if class_count == 2 else [])
+    # The centre is empty in a 0, and filled in a 1.
+    assert list_stops(ARRAY, "data.confirmed=[x28, x36]") == []
+    assert list_stops(ARRAY, "data.confirmed=predictive-columns") == []
 
 
-def test_signals_of_an_easy_task_and_strong_measurements_stop_nothing():
-    waves = np.sin(np.arange(100) / 5 + 2 * Y[:, None]) + 0.1 * RNG.normal(size=(400, 100))
-    for features, labels in ((waves, Y), load_breast_cancer(return_X_y=True)):
-        np.savez("t.npz", features=features, labels=labels)
-        assert list_stops(ARRAY) == []
+def test_strong_measurements_stop_nothing():
+    features, labels = load_breast_cancer(return_X_y=True)
+    np.savez("t.npz", features=features, labels=labels)
+    assert list_stops(ARRAY) == []
+
+
+@pytest.mark.parametrize("kind", ["dummies", "signals"])
+def test_many_predictive_columns_of_a_wide_array_get_one_stop_and_stay(kind):
+    labels, noise = ROWS % 4, RNG.normal(size=(400, 100))
+    features = np.column_stack((noise, np.eye(4)[labels]))
+    if kind == "signals":
+        labels, features = Y, np.sin(np.arange(100) / 5 + 2 * Y[:, None]) + 0.1 * noise
+    np.savez("t.npz", features=features, labels=labels)
+    assert list_stops(ARRAY) == ONE_STOP
+    assert len(check_with_roles("t.npz").stops) == 1
+    offers = list_offers(ARRAY)
+    assert offers == ['data.confirmed=["predictive-columns"]']
+    starter = parse(check_with_roles("t.npz", offers).first_scenario, "starter")
+    list_remarks(starter)
+    assert read_data(starter.data).measurements.shape == features.shape
+
+
+def test_confirming_an_easy_task_waives_no_code():
+    features = np.column_stack((RNG.normal(size=(400, 40)), *[Y + RNG.random(400) / 2] * 4))
+    features[np.flatnonzero(Y)[:30], 40] = 999
+    np.savez("t.npz", features=features, labels=Y)
+    assert list_stops(ARRAY, "data.confirmed=predictive-columns") == [("missing-code", "x40")]
 
 
 SITE, NUMBER = ROWS % 2, ROWS // 4
@@ -196,6 +225,32 @@ def test_many_copies_stop_until_they_are_removed_or_confirmed(copy):
     assert list_stops(TABLE) == []
 
 
+@pytest.mark.parametrize("kind", ["join", "oversampling"])
+def test_copies_stop_in_a_table_of_coarse_columns(kind):
+    rng = np.random.default_rng(9)
+    if kind == "join":
+        frame = pd.DataFrame(np.tile(rng.integers(2, size=(300, 10)), (4, 1))).add_prefix("f")
+        frame = frame.rename(columns={"f9": "outcome"})
+    else:
+        frame = pd.DataFrame(rng.integers(4, size=(400, 5))).add_prefix("g")
+        frame["outcome"] = 1 * (ROWS % 10 == 0)
+        frame = pd.concat([frame, *[frame[frame.outcome == 1]] * 8])
+    save(frame)
+    assert list_stops(TABLE) == [("other", "identical-rows")]
+
+
+def test_equal_rows_of_different_patients_run_after_one_confirmation_and_are_not_to_be_removed():
+    grades = np.clip(RNG.normal(3 * Y[:, None], 0.6, (400, 5)).round(), 0, 3)
+    save(pd.DataFrame(grades).add_prefix("g").assign(outcome=Y, id=ROWS))
+    roles = ["data.patient=id", "data.confirmed=[g0, g1, g2, g3, g4]"]
+    (stop,) = check_with_roles("t.csv", roles).stops
+    assert stop.startswith("identical-rows")
+    assert "remove" not in stop
+    assert "drop_duplicates" not in stop
+    keys = "source: t.csv, label: outcome, patient: id"
+    assert list_stops(keys, list_offers(keys)[-1]) == []
+
+
 def test_copies_within_a_named_patient_stop_nothing():
     save(pd.concat([table(id=ROWS)] * 2))
     assert list_stops("source: t.csv, label: outcome, patient: id") == []
@@ -214,12 +269,14 @@ def test_a_few_categories_repeat_rows_by_chance(seed):
 
 
 IDS = np.char.add("P", WHO.astype(str))
+ALIKE = {f"m{at}": X[:, at] + RNG.normal(size=40).round(2)[WHO] for at in range(4)}
+"""Measurements in which a patient's rows resemble each other."""
 
 
 @pytest.mark.parametrize("is_dropped", [True, False])
 @pytest.mark.parametrize("ids", [IDS, WHO * 37 % 101], ids=["texts", "numbers"])
 def test_a_column_whose_values_each_have_one_outcome_stops_until_it_is_the_patient(ids, is_dropped):
-    save(table(k=ids, outcome=OF_PATIENT))
+    save(table(k=ids, outcome=OF_PATIENT, **ALIKE))
     rule = "drop" if is_dropped else "categories" if ids is IDS else "limits"
     assert ("no-id", "k") in list_stops(f"{TABLE}, columns: {{{rule}: [k]}}")
     named = "source: t.csv, label: outcome, patient: k"
@@ -227,10 +284,38 @@ def test_a_column_whose_values_each_have_one_outcome_stops_until_it_is_the_patie
     assert count_divided(scenario(named), WHO) == 0
 
 
-@pytest.mark.parametrize("entry", ["no-id:k", "k"])
-def test_confirming_that_a_column_is_no_id_leaves_it_dropped_and_waives_no_leak(entry):
-    save(table(k=IDS, outcome=OF_PATIENT))
-    setting = f"data.confirmed={entry}"
+@pytest.mark.parametrize("features", [ALIKE, {"height": 150 + WHO * 7 % 9}], ids=["all", "one"])
+def test_ids_that_are_numbered_by_outcome_stop_until_the_question_itself_is_answered(features):
+    save(table(k=1000 * OF_PATIENT + WHO, outcome=OF_PATIENT, **features))
+    keys = f"{TABLE}, columns: {{drop: [k]}}"
+    assert list_stops(keys) == list_stops(keys, "data.confirmed=k") == [("no-id", "k")]
+    assert list_offers(keys) == ['data.confirmed=["no-id:k"]']
+    assert list_stops(keys, *list_offers(keys)) == []
+    assert check_with_roles("t.csv").stops  # the check drops it as a leak, and still asks
+
+
+@pytest.mark.parametrize("leak", ["hba1c", "stay", "death", "discharge"])
+def test_a_dropped_leak_is_no_id_even_if_the_features_predict_it(leak):
+    rng = np.random.default_rng(1)
+    features = rng.normal(size=(1200, 4)).round(2)
+    severity = features[:, 0] + features[:, 1] + 0.7 * rng.normal(size=1200)
+    is_ill = severity.round(1) >= 0.5
+    days = np.datetime64("2020-01-01") + rng.integers(150, size=1200).astype("timedelta64[D]")
+    columns = {
+        "hba1c": (6 + severity.round(1)).round(1),
+        "stay": np.where(is_ill, 8, 1)
+        + (5 * abs(severity - 0.5)).astype(int).clip(max=6 + 20 * is_ill),
+        "death": np.where(is_ill, days.astype(str), ""),
+        "discharge": np.char.add("D", (2 * rng.integers(10, size=1200) + is_ill).astype(str)),
+    }
+    frame = pd.DataFrame(features).add_prefix("m").assign(id=np.arange(1200), outcome=1 * is_ill)
+    save(frame.assign(k=columns[leak]))
+    assert list_stops("source: t.csv, label: outcome, patient: id, columns: {drop: [k]}") == []
+
+
+def test_confirming_that_a_column_is_no_id_leaves_it_dropped_and_waives_no_leak():
+    save(table(k=IDS, outcome=OF_PATIENT, **ALIKE))
+    setting = "data.confirmed=no-id:k"
     assert "k" not in check_with_roles("t.csv", [setting]).dataset.feature_names
     list_remarks(parse(check_with_roles("t.csv", [setting]).first_scenario, "starter"))
     kept = f"{TABLE}, columns: {{categories: [k]}}"
@@ -240,7 +325,7 @@ def test_confirming_that_a_column_is_no_id_leaves_it_dropped_and_waives_no_leak(
 
 def test_the_test_for_ids_counts_only_different_patients_and_many_values():
     columns = {"id": WHO, "other": IDS, "ward": WHO % 4 + 4 * OF_PATIENT}
-    save(table(**columns, outcome=OF_PATIENT))
+    save(table(**columns, outcome=OF_PATIENT, **ALIKE))
     assert (
         list_stops("source: t.csv, label: outcome, patient: id, columns: {drop: [other, ward]}")
         == []
@@ -256,7 +341,7 @@ def test_a_rare_outcome_makes_no_id_of_a_measurement():
 
 def test_a_dropped_form_of_the_survival_time_is_no_id():
     days = 1 + WHO * 7
-    save(table(time=days, log_time=np.log(days), outcome=OF_PATIENT))
+    save(table(time=days, log_time=np.log(days), outcome=OF_PATIENT, **ALIKE))
     keys = "source: t.csv, targets: [time, outcome], patient: each-row, columns: {drop: [log_time]}"
     assert list_stops(keys, "task=survival") == [("other", "data.event")]
     assert list_stops(keys, "task=survival", "data.event=1") == []
@@ -267,6 +352,51 @@ def test_a_stop_for_a_leak_offers_the_drop_first():
     assert list_offers(TABLE) == ['data.columns.drop=["x"]', 'data.confirmed=["x"]']
     obstacle = check_with_roles("t.csv").obstacle
     assert obstacle.index("data.columns.drop=") < obstacle.index("data.confirmed=")
+
+
+@pytest.mark.parametrize(("first", "scale"), [(10**17, 0), (10**17, 9), (10**27, 0)])
+def test_long_decimal_ids_keep_every_digit(first, scale):
+    ids = arrow.array([Decimal(first + int(who)) for who in WHO], arrow.decimal128(38, scale))
+    parquet.write_table(arrow.table(table()).append_column("id", ids), "t.parquet")
+    check = check_with_roles("t.parquet", ["data.patient=id"])
+    assert check.stops == ()
+    assert len(np.unique(check.dataset.patients)) == 40
+    assert read_parquet(Path("t.parquet")).cells("id")[-1].as_py() == str(first + 39)
+
+
+@pytest.mark.parametrize(
+    ("suffix", "kind", "limit"),
+    [
+        ("parquet", "float64", 2**53),
+        ("parquet", "float32", 2**24),
+        ("parquet", "float16", 2**11),
+        ("npz", "float64", 2**53),
+        ("npz", "float32", 2**24),
+        ("dta", "float32", 2**24),
+        ("xlsx", "float64", 2**53),
+    ],
+)
+def test_floating_point_ids_beyond_their_exact_range_cannot_be_confirmed(suffix, kind, limit):
+    name = "patients" if suffix == "npz" else "id"
+    keys = f"source: t.{suffix}" + ", label: outcome, patient: id" * (suffix != "npz")
+    for ids, stops in (WHO + limit // 16, []), (WHO + 2 * limit, [("unreadable", name)]):
+        frame = table(id=ids.astype(kind))
+        if suffix == "npz":
+            np.savez("t.npz", features=X, labels=Y, patients=frame.id)
+        elif suffix == "parquet":
+            frame.to_parquet("t.parquet")
+        elif suffix == "dta":
+            frame.to_stata("t.dta", write_index=False)
+        else:
+            frame.to_excel("t.xlsx", index=False)
+        assert list_stops(keys, f"data.confirmed=[{name}, 'unreadable:{name}']") == stops
+        assert len(read_data(scenario(keys).data)) == 400  # a stored run still reads them
+
+
+def test_a_large_code_for_an_unknown_id_is_no_rounded_id():
+    table(id=np.where(ROWS < 5, 1e9, WHO).astype("float32")).to_parquet("t.parquet")
+    keys = "source: t.parquet, label: outcome, patient: id, missing: {where: {id: 1000000000}}"
+    assert list_stops(keys) == []
 
 
 def test_a_missing_id_is_reported_for_the_file_that_has_it():

@@ -3,7 +3,7 @@
 A column can be read, but may mean something else. Each finding says what to declare then.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 from typing import Final
@@ -14,7 +14,7 @@ from tclearn.fl.columns.missing_values import as_number
 from tclearn.fl.columns.rules import ColumnRule
 from tclearn.fl.data.dataset import Dataset, Measurements, Rows
 from tclearn.fl.data.findings import REMARK, STOP, Finding
-from tclearn.text import fold_text
+from tclearn.text import fold_text, format_names
 
 from ..cells.answers import NO, YES
 from ..cells.usual_markers import is_likely_missing
@@ -45,14 +45,16 @@ _OUTLIER_GAP_RANGES: Final = 50
 often leave smaller gaps."""
 _NARROW_COLUMNS_MAX: Final = 32
 """A wider array may hold pixels or signals."""
-_WIDE_LEAKS_MAX: Final = 3
-"""If more columns of a wider array give the outcome, the task is easy, and they are no leaks."""
+_PREDICTIVE: Final = (
+    "each of {} alone gives the outcome, as a leak or a patient's id does. Remove such columns "
+    "from the file, and save ids as the array `patients`; confirm this if the task is that easy"
+)
 
 
 def examine_data(
     dataset: Dataset,
     spec: TableSpec | None,
-    confirmed: Iterable[str],
+    confirmed: Sequence[str],
     *,
     is_array: bool = False,
     are_hospitals: Callable[[Dataset], bool] = lambda _: True,
@@ -85,16 +87,28 @@ def examine_data(
         kept = _select_for_array(dataset, [*findings, *on_features]) if is_array else set()
         findings = [entry if entry in kept else replace(entry, effect=REMARK) for entry in findings]
         on_features = [entry if entry in kept else as_remark(entry) for entry in on_features]
+        # An array drops no column, so a leak must not hide that column's other findings.
+        on_features = [
+            replace(entry, effect=STOP) if _is_leak_or_id(entry) else entry for entry in on_features
+        ]
     findings = [*dataset.findings, *repeats.find_copies(), *findings, *on_features]
-    return apply_confirmations(findings, confirmed, spec.real if spec else {})
+    findings = apply_confirmations(findings, confirmed, spec.real if spec else {})
+    leaks = [entry for entry in findings if _is_leak_or_id(entry)]
+    if is_array and len(dataset.feature_names) > _NARROW_COLUMNS_MAX and len(leaks) > 1:
+        names = format_names([*dict.fromkeys(entry.name for entry in leaks)])
+        stop = Finding("predictive-columns", _PREDICTIVE.format(names), STOP)
+        findings = [entry for entry in findings if not _is_leak_or_id(entry)]
+        findings += apply_confirmations([stop], confirmed, {})
+    return findings
+
+
+def _is_leak_or_id(finding: Finding) -> bool:
+    return finding.code in ("leak", "no-id") and finding.effect != REMARK
 
 
 def _select_for_array(dataset: Dataset, findings: Sequence[Finding]) -> set[Finding]:
-    """Return the codes, leaks and ids of an array, except those that pixels or signals explain."""
+    """Return the leaks and ids of an array, and the codes that pixels or signals do not explain."""
     codes = {entry for entry in findings if list_codes(entry)}
-    leaks = {
-        entry for entry in findings if entry.code in ("leak", "no-id") and entry.effect != REMARK
-    }
     if len(dataset.feature_names) > _NARROW_COLUMNS_MAX:
         low, high = dataset.measurements.min(axis=0), dataset.measurements.max(axis=0)
         for entry in [entry for entry in codes if entry.name in dataset.feature_names]:
@@ -103,9 +117,7 @@ def _select_for_array(dataset: Dataset, findings: Sequence[Finding]) -> set[Find
                 (low < value) & (value < high)
             ).mean() > 1 / 4:  # it is on the columns' common scale
                 codes.remove(entry)
-        if len({entry.name for entry in leaks}) > _WIDE_LEAKS_MAX:
-            return codes
-    return codes | leaks
+    return codes | set(filter(_is_leak_or_id, findings))
 
 
 def _examine_outcome(

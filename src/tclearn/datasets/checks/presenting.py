@@ -18,8 +18,9 @@ def apply_confirmations(
 ) -> list[Finding]:
     """Make minor remarks of the findings that `data.confirmed` or `data.missing.real` answers.
 
-    A column's name answers only its gravest findings, so that it waives none unseen. A column that
-    is still to be dropped loses its other findings, which return if the user keeps it.
+    A column's name answers only its gravest findings, so that it waives none unseen. It never says
+    that the column is no id, because that answer must not keep a leak. A column that is still to be
+    dropped loses its other findings, which return if the user keeps it.
     """
     entries = set(map(fold_text, confirmed))
 
@@ -29,13 +30,12 @@ def apply_confirmations(
         return is_confirmable(finding) and fold_text(name_entry(finding)) in entries
 
     findings = [as_remark(entry) if is_singled_out(entry) else entry for entry in findings]
-    gravest = {
-        entry.name: _rank(entry) for entry in sorted(filter(is_confirmable, findings), key=_rank)
-    }
+    by_name = [entry for entry in findings if is_confirmable(entry) and entry.code != "no-id"]
+    gravest = {entry.name: _rank(entry) for entry in sorted(by_name, key=_rank)}
 
     def is_named(finding: Finding) -> bool:
         is_listed = is_confirmable(finding) and fold_text(finding.name) in entries
-        return is_listed and _rank(finding) == gravest[finding.name]
+        return is_listed and _rank(finding) == gravest.get(finding.name)
 
     findings = [as_remark(entry) if is_named(entry) else entry for entry in findings]
     dropped = {entry.name for entry in findings if _drops(entry)}

@@ -94,11 +94,14 @@ def _find_unused_ids(
             [read_names(table.cells(name), spec.gaps(name)) for table in complete]
         )
         for finding in repeats.find_id(name, np.where(cells.codes < 0, np.nan, cells.codes)):
+            ranks = np.append(np.argsort(np.argsort(cells.texts)), np.nan)
             with suppress(ValueError):  # numbers may be the outcome in another unit
-                numbers = np.array([*cells.texts, "nan"], np.float64)[cells.codes]
-                if is_copy(numbers, dataset):
+                numbers = np.array([*cells.texts, "nan"], np.float64)
+                if is_copy(numbers[cells.codes], dataset):
                     continue
-            yield finding
+                ranks[:-1] = np.argsort(np.argsort(numbers[:-1]))  # long ids are equal as floats
+            if repeats.are_alike(ranks[cells.codes]):
+                yield finding
 
 
 def _find_bookkeeping(dataset: Dataset, tables: "Sequence[Table]") -> Iterator[Finding]:

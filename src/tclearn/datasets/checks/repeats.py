@@ -21,15 +21,28 @@ _MIXED_SHARE_MAX: Final = 0.1
 _MIXED_COPIES_SHARE_MAX: Final = 1 / 3
 """Of the groups of identical features that chance would mix, the share that may have several
 outcomes. It is large, because copies and coincidences may occur together."""
+_ROWS_PER_VALUE_MAX: Final = 20
+"""A common value, such as the last day of a study, would otherwise decide the comparison alone."""
+_COMPARED_ROWS_MAX: Final = 2000
+"""It saves time, and lets a resemblance pass that is too faint to raise a score."""
+_ALIKE_IN_ALL_Z_MIN: Final = 2.5
+_ALIKE_IN_ONE_Z_MIN: Final = 4
+"""The standard errors from which rows resemble each other: in all features, or in any one."""
 
 _LIKE_AN_ID: Final = (
-    "each of its repeated values has one outcome, like a patient's id. If it is one, give it as {}"
-    ", or a patient may be both trained and tested on; otherwise confirm it"
+    "each of its repeated values has one outcome, like a patient's id, or like a column that gives "
+    "the outcome. If it is an id, give it as {}, or a patient may be both trained and tested on; "
+    "otherwise add no-id:{} to data.confirmed"
 )
 _COPIES: Final = (
     "of the rows are identical to another. Are they copies, as from a join or from oversampling? "
     "Then remove them from the file, as pandas' drop_duplicates() does, or the model is tested on "
     "rows that it was trained on. Confirm this if they are different patients"
+)
+_COPIES_WITH_IDS: Final = (
+    "of the rows are identical to a row with another id. If one patient has several ids, as after "
+    "oversampling, give those rows one id, or the model is tested on rows that it was trained on. "
+    "Confirm this if they are different patients"
 )
 
 
@@ -68,10 +81,40 @@ class Repeats:
         if self._expect_mixed(_number(column[rows])) >= needed:
             is_table = self._dataset.rules or self._dataset.image_names
             place = "data.patient" if is_table else "the array `patients`"
-            yield Finding(name, _LIKE_AN_ID.format(place), STOP, code="no-id")
+            yield Finding(name, _LIKE_AN_ID.format(place, name), STOP, code="no-id")
+
+    def are_alike(self, column: Measurements) -> bool:
+        """Whether rows with one value resemble each other, so that dividing them inflates a score.
+
+        A sign test compares the distance to a row with the same value with that to a row of the
+        same class with a slightly lower value. They are equal for a measurement, even one that the
+        features predict. They differ for an id, even one that is numbered by the outcome.
+        """
+        dataset, rows = self._dataset, np.flatnonzero(~np.isnan(column))
+        if dataset.image_shape:
+            return True  # the pixels of a patient's images need not be close
+        if dataset.patients is not None:
+            rows = rows[_find_firsts(column[rows], dataset.patients[rows])]
+        rows = np.random.default_rng(0).permutation(rows)
+        rows = rows[np.lexsort((column[rows], dataset.labels[rows]))]
+        groups = _number(dataset.labels[rows], column[rows])
+        is_kept = np.arange(len(rows)) - np.searchsorted(groups, groups) < _ROWS_PER_VALUE_MAX
+        rows, groups, labels = rows[is_kept], groups[is_kept], dataset.labels[rows[is_kept]]
+
+        anchors = np.flatnonzero(np.diff(groups) == 0) + 1
+        lower = anchors - np.bincount(groups)[groups[anchors]]
+        usable = np.flatnonzero((lower >= 0) & (labels[lower] == labels[anchors]))
+        usable = usable[:: 1 + len(usable) // _COMPARED_ROWS_MAX]
+        anchor, same, other = (
+            dataset.measurements[rows[places[usable]]] for places in (anchors, anchors - 1, lower)
+        )
+        signs = np.nan_to_num(np.sign(abs(anchor - other) - abs(anchor - same)))
+        signs = np.column_stack((signs.sum(axis=1), signs))
+        z_scores = signs.sum(axis=0) / np.sqrt((signs**2).sum(axis=0).clip(min=1))
+        return bool(z_scores[0] > _ALIKE_IN_ALL_Z_MIN or z_scores.max() > _ALIKE_IN_ONE_Z_MIN)
 
     def find_copies(self) -> Iterator[Finding]:
-        """Yield a stop if more rows are identical than a split joins, or chance explains."""
+        """Yield a stop if more rows are identical than a split joins, and seldom mix outcomes."""
         dataset, contents, outcomes = self._dataset, self._contents, self._outcomes
         if dataset.originals is not None:
             return  # copies of images always stay together
@@ -85,11 +128,8 @@ class Repeats:
         if share > REPEATS_MAX and mixed_count < _MIXED_COPIES_SHARE_MAX * self._expect_mixed(
             groups
         ):
-            # A few categories repeat rows as often if each column is shuffled.
-            shuffled = np.random.default_rng(0).permuted(dataset.measurements[rows], axis=0)
-            chance_count = len(rows) - len(np.unique(hash_rows(shuffled)))
-            if len(rows) - (groups.max() + 1) > 2 * chance_count:
-                yield Finding("identical-rows", f"{100 * share:.0f} % {_COPIES}", STOP)
+            question = _COPIES if dataset.patients is None else _COPIES_WITH_IDS
+            yield Finding("identical-rows", f"{100 * share:.0f} % {question}", STOP)
 
     def _expect_mixed(self, groups: Labels) -> float:
         """Return how many groups would have several outcomes by chance."""
