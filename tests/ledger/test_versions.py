@@ -158,14 +158,14 @@ def _relabelled(forge: Forge, **changes: Any) -> bytes:
     ("changes", "found"),
     [
         ({"version": 3}, "format 3, written by an unreleased version of tclearn"),
-        ({"version": 12}, "format 12: get a newer tclearn"),
+        ({"version": 13}, "format 13: get a newer tclearn"),
         (
-            {"version": 12, "writer": "0.6.0"},
-            "format 12: get tclearn 0.6.0 or a later one",
+            {"version": 13, "writer": "0.6.0"},
+            "format 13: get tclearn 0.6.0 or a later one",
         ),
         (
-            {"version": 12, "body": ["another", "form"]},
-            "format 12: get a newer tclearn",
+            {"version": 13, "body": ["another", "form"]},
+            "format 13: get a newer tclearn",
         ),
         ({"version": True}, "version True"),
         (
@@ -204,6 +204,11 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
             for number in FORMATS.keys() - {1, 11, 12}  # format 1 has its own list of keys
             for key in ("sheets", "invited")
         ),
+        *(
+            (number, {"body_voters": {}}, "without features of format 12")
+            for number in FORMATS.keys() - {1, 12}
+        ),
+        (11, {"body_candidate": {"invited": {"voters": []}}}, "without features of format 12"),
         (7, {"body_selection": {"clips": True}}, "without features of format 8"),
         (8, {"body_candidate": {"guide": {}}}, "without features of format 9"),
         (6, {"body_candidate": {"guide": {}}}, "without features of format 9"),

@@ -84,7 +84,7 @@ def test_only_the_committee_signs_and_everybody_records(tmp_path, monkeypatch, n
     assert found.report.findings == ()
     assert not found.lines("catch-up")
     assert not found.lines("refuse")
-    assert all(Purpose.CATCH_UP not in load.traffic for load in found.outcome.loads.values())
+    assert Purpose.CATCH_UP not in {row.stage for row in found.outcome.stages}
 
 
 def test_a_follower_whose_blocks_are_lost_asks_for_them(tmp_path):
