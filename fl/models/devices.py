@@ -1,13 +1,15 @@
-"""Opens a GPU, and moves sets of samples to it without a transfer for each batch."""
+"""Opens and describes a GPU, and moves sets of samples to it without a transfer for each batch."""
 
 import warnings
 from collections.abc import Iterator
-from typing import Final
+from contextlib import ExitStack, contextmanager
+from typing import Any, Final
 from weakref import WeakKeyDictionary
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
+from torch.nn.attention import SDPBackend, sdpa_kernel
 
 from tclearn.errors import is_out_of_memory
 
@@ -46,6 +48,31 @@ def find_device_fault(device: str) -> str | None:
         reason = str(error).partition("\n")[0].partition(". ")[0]
         return f"torch {torch.__version__} cannot open '{device}' ({reason})"
     return None
+
+
+def describe_gpu(device: str) -> dict[str, str]:
+    """Return what a run's environment records of a CUDA device; nothing for other devices."""
+    if not device.startswith("cuda"):
+        return {}
+    cudnn: Any = torch.backends.cudnn  # it has no annotations
+    card = torch.cuda.get_device_name(device)
+    return {"gpu": f"{card} (CUDA {torch.version.cuda}, cuDNN {cudnn.version()})"}
+
+
+@contextmanager
+def repeatable_kernels(device: str) -> Iterator[None]:
+    """Keep attention and `torch.compile` deterministic on a CUDA device.
+
+    Flash attention sums its gradients in any order, and the compiler chooses kernels by timing
+    them. `pin_torch` leaves both switches alone, because they would change results on the CPU.
+    """
+    with ExitStack() as stack:
+        if device.startswith("cuda"):
+            from torch._inductor import config  # takes seconds
+
+            stack.enter_context(config.patch(deterministic=True))
+            stack.enter_context(sdpa_kernel(SDPBackend.MATH))
+        yield
 
 
 def read_batches(

@@ -63,7 +63,9 @@ class Survival(Task):
 
         times, order = targets[:, 0].sort(descending=True, stable=True)
         risks, events = outputs[order, 0], targets[order, 1].to(outputs.dtype)
-        at_risk = risks.logcumsumexp(0)[searchsorted(-times, -times, right=True) - 1]
+        # CUDA scans a single row in an order that varies, and several rows in a fixed one.
+        sums = risks.logcumsumexp(0) if risks.is_cpu else risks.expand(2, -1).logcumsumexp(1)[0]
+        at_risk = sums[searchsorted(-times, -times, right=True) - 1]
         return ((at_risk - risks) * events).mean()
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:

@@ -130,12 +130,13 @@ class ImitatedGpu(TorchFunctionMode):
 
 
 @contextmanager
-def imitated_gpu(noise=0.0):
+def imitated_gpu(noise=0.0, card="Imitation"):
     """Let the CPU stand in for the device `GPU`, in this thread."""
     from tclearn.fl.training import process_settings
 
     with (
         patch("torch.cuda.device_count", lambda: 8),
+        patch("torch.cuda.get_device_name", lambda _: card),
         # A call from Python suspends all modes of torch, which would include this one.
         patch.object(process_settings, "_without_default_device", nullcontext),
         ImitatedGpu(noise) as gpu,

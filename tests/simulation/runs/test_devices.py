@@ -9,6 +9,7 @@ import torch
 import tclearn
 from tclearn.errors import Error, is_out_of_memory
 from tclearn.fl.models import devices, model_cache
+from tclearn.fl.tasks import TASKS
 from tclearn.fl.training.process_settings import borrowed_settings, settings_restored
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
@@ -54,6 +55,19 @@ def train(model, round):
             for value in model.parameters():
                 if value.grad is not None:
                     value -= 0.01 * value.grad
+"""
+CHECKED_MODEL = """
+import torch
+from torch._inductor import config
+
+class Model(torch.nn.Linear):
+    def __init__(self, inputs, classes):
+        super().__init__(inputs, classes)
+
+    def forward(self, x):
+        assert torch.backends.cuda.flash_sdp_enabled() == x.is_cpu
+        assert config.deterministic != x.is_cpu
+        return super().forward(x)
 """
 SMALL = {
     "scenario": "devices",
@@ -269,6 +283,53 @@ def test_a_run_pins_the_kernels_of_cuda_and_restores_the_callers(tmp_path):
         assert torch.backends.cudnn.benchmark
         assert torch.backends.cudnn.allow_tf32
         assert torch.backends.cuda.mem_efficient_sdp_enabled()
+
+
+def test_flash_attention_and_timed_compilation_are_off_on_the_gpu_alone(gpu, tmp_path):
+    device, exists = gpu
+    model = module(tmp_path, CHECKED_MODEL)
+    with exists():
+        assert play(tmp_path / "gpu", device, model=model).status == "finished"
+        assert play(tmp_path / "cpu", "cpu", model=model).status == "finished"
+
+
+def test_the_cox_loss_on_a_gpu_repeats_its_gradient_and_agrees_with_the_cpu(gpu):
+    device, exists = gpu
+    rng = torch.Generator().manual_seed(0)
+    outputs, times, draws = torch.rand((3, 200_000, 1), generator=rng)
+    targets = torch.cat((times, draws.round()), 1)
+
+    def differentiate(device):
+        risks = outputs.clone().to(device).requires_grad_()
+        loss = TASKS["survival"].loss(risks, targets.to(device))
+        return torch.autograd.grad(len(risks) * loss, risks)[0].cpu()
+
+    with exists(), borrowed_settings():
+        first, *others = [differentiate(device) for _ in range(2 if device == GPU else 50)]
+        torch.testing.assert_close(first, differentiate("cpu"), atol=0.01, rtol=0.01)
+    assert all(first.equal(other) for other in others)
+
+
+def test_a_run_records_its_gpu(gpu, tmp_path):
+    device, exists = gpu
+    with exists():
+        recorded = play(tmp_path / "gpu", device).summary["environment"]["gpu"]
+        assert torch.cuda.get_device_name(device) in recorded
+        assert f"CUDA {torch.version.cuda}" in recorded
+        assert "gpu" not in play(tmp_path / "cpu", "cpu").summary["environment"]
+
+
+def test_another_card_is_named_by_an_audit_and_resumes_no_run(tmp_path):
+    text = json.dumps(SMALL | {"training": TRAINING | {"device": GPU}})
+    scenario = load(written(tmp_path, "gpu.yaml", text))
+    with imitated_gpu(card="First"):
+        run_with_copy(scenario, tmp_path / "whole", tmp_path / "cut", height=1)
+    with imitated_gpu(noise=1e-3, card="Second"):
+        status, report = audit(tmp_path / "whole", "--level", "L5", "--workers", "1")
+        assert status == 3
+        assert "gpu First" in json.dumps(report)
+        with pytest.raises(Error, match=r"gpu First .* there and Second"):
+            resume(tmp_path / "cut")
 
 
 def test_either_kind_of_switch_for_tf32_can_be_read_in_a_run_and_is_restored():
