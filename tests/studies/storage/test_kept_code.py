@@ -159,6 +159,15 @@ def test_a_resume_keeps_the_record_of_the_checkpoints_that_gave_the_results(proj
     assert files(project / "S" / "inputs") == kept
 
 
+def test_a_study_that_was_moved_and_resumed_still_finds_its_checkpoints(project):
+    study(project, "study.yaml", "--out", "S")
+    (project / "deeper").mkdir()
+    (project / "S").rename(project / "deeper/S")
+    study(project, "study.yaml", "--out", "deeper/S", "--resume")
+    study(project, "deeper/S/study.yaml", "--out", "again")
+    assert files(project / "again" / "cells") == files(project / "deeper/S/cells")
+
+
 def test_a_rerun_names_every_checkpoint_that_is_missing_or_differs(project):
     np.save(project.parent / "above.npy", np.ones(3))
     np.save(project / "working.npy", np.ones(3))

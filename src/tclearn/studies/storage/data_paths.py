@@ -5,6 +5,7 @@ The results can then move together with the data, and do not reveal the user's f
 
 import os
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from copy import deepcopy
 from pathlib import Path
 from typing import Any
@@ -40,10 +41,15 @@ def relate_data(tree: Mapping[str, Any], folder: Path, origin: Path = Path()) ->
     return related
 
 
-def relate_checkpoints(content: bytes, place: Path, origin: Path = Path()) -> bytes:
+def relate_checkpoints(
+    content: bytes, place: Path, origin: Path = Path(), *, keeps_digests: bool = False
+) -> bytes:
     """Return a record of checkpoints for the file `place`; `origin` is its folder so far."""
     record = CheckpointRecord.model_validate_json(content)
     home, start = os.path.realpath(origin / record.home), os.path.realpath(place.parent)
+    if keeps_digests:
+        with suppress(OSError, ValueError):  # a damaged record is replaced
+            record = CheckpointRecord.model_validate_json(place.read_bytes())
     record.home = Path(system.relative_path(home, start)).as_posix()
     return record.encode()
 
