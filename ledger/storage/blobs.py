@@ -22,8 +22,10 @@ from tclearn.crypto.errors import EncryptedFileError
 from ..errors import BlobError, StoreError
 from .durability import (
     is_absent,
+    make_folder,
     open_regular,
     read_regular,
+    remove_file,
     replace_file,
     without_leftover,
     write_private,
@@ -114,7 +116,7 @@ class BlobStore:
             raise StoreError(f"cannot encrypt the blob {path}: {KEY_FILE} is missing")
         try:
             if not path.parent.is_dir():
-                path.parent.mkdir(parents=True, exist_ok=True)
+                make_folder(path.parent)
                 system.flush_directory(self._root)
                 system.flush_directory(self._directory)
             if self._key is not None:
@@ -161,7 +163,7 @@ class BlobStore:
     def forget(self, name: Digest) -> None:
         """Remove a blob that no record names; fine if it is not there."""
         try:
-            self.path(name).unlink(missing_ok=True)
+            remove_file(self.path(name))
         except OSError as error:
             raise StoreError(
                 f"cannot remove the blob {self.path(name)}: {error.strerror}"
@@ -201,7 +203,7 @@ def encrypt_store(directory: Path, key: bytes) -> None:
     """
     add_key(directory, key)
     try:
-        directory.mkdir(parents=True, exist_ok=True)
+        make_folder(directory)
         replace_file(directory / ENCRYPTED_MARKER, MARKER_CONTENT)
     except OSError as error:
         raise StoreError(f"cannot encrypt {directory}: {error.strerror}") from None
@@ -218,7 +220,7 @@ def add_key(directory: Path, key: bytes) -> None:
         return
     path = directory.parent / KEY_FILE
     try:
-        path.parent.mkdir(parents=True, exist_ok=True)
+        make_folder(path.parent)
         write_private(path, b"".join([*keys, key]), durable=True)
     except OSError as error:
         raise StoreError(f"cannot write {path}: {error.strerror}") from None

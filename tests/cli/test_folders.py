@@ -3,15 +3,23 @@
 import json
 import shutil
 from contextlib import chdir, nullcontext
+from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
 import tclearn
+from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.ledger.storage.segments import LedgerWriter
 from tclearn.osutil.directories import ResultDirectory
+from tclearn.reports.threshold import report
+from tclearn.simulation.engine.work_files import WorkFiles
+from tclearn.simulation.runs.writing import running
+from tclearn.studies.threshold.saved_runs import SavedRuns
 from tests.support import program
 from tests.support.studies import RATES, Here, files
+from tests.support.systems import windows_lacks
 from tests.support.thresholds import keep_attacks, shorten_halts, shorten_search
 
 pytestmark = pytest.mark.slow
@@ -205,3 +213,58 @@ def test_work_takes_one_folder_and_leaves_all_others(
         assert refusal is None
         assert (locate(used) / KINDS[kind].result_file).is_file()
         assert not (locate(used) / "lock").exists()
+
+
+@pytest.mark.parametrize("kind", ALL)
+def test_finished_work_has_no_lock_of_a_killed_writer(kind, stored, tmp_path):
+    shutil.copytree(stored / kind / "stopped", tmp_path / "out")
+    (tmp_path / "out/lock").touch()
+    call(kind, tmp_path / "out", resume=True)
+    assert not (tmp_path / "out/lock").exists()
+
+
+MOMENTS = {
+    "training": ("run", WorkFiles, "write", 2),
+    "model": ("run", BlobStore, "put", 2),
+    "block": ("run", LedgerWriter, "append", 6),
+    "tables": ("run", running, "measure_screening", 1),
+    "replication": ("study", Here, "submit", 2),
+    "ledger's study": ("threshold", Here, "submit", 3),
+    "search": ("threshold", SavedRuns, "append", 1),
+    "report": ("threshold", report, "advise", 1),
+}
+"""The kind of work, and the function before whose nth call its folder is lost."""
+
+
+@windows_lacks("a way to move a folder with open files")
+@pytest.mark.parametrize("has_successor", [True, False])
+@pytest.mark.parametrize(
+    ("moment", "resume"), [*((moment, False) for moment in MOMENTS), ("block", True)]
+)
+def test_work_whose_folder_is_lost_writes_nothing_in_its_place(
+    moment, resume, has_successor, stored, tmp_path, monkeypatch
+):
+    kind, owner, name, number = MOMENTS[moment]
+    out, original, calls, left = tmp_path / "out", getattr(owner, name), count(1), []
+
+    def list_entries():
+        return sorted(tmp_path.glob("out*/**")), files(out, but=())
+
+    def lose_folder(*arguments):
+        if next(calls) == number:
+            if has_successor:
+                out.rename(tmp_path / "moved")
+                shutil.copytree(stored / kind / "other", out)
+                (out / "lock").touch()
+            else:
+                shutil.rmtree(out)
+            left.append(list_entries())
+        return original(*arguments)
+
+    if resume:
+        shutil.copytree(stored / kind / "stopped", out)
+    monkeypatch.setattr(owner, name, lose_folder)
+    with pytest.raises(tclearn.Error, match="moved or deleted") as raised:
+        call(kind, out, resume=resume, workers=1)
+    assert [list_entries()] == left
+    assert not hasattr(raised.value, "__notes__")  # they would say that work is saved there

@@ -108,8 +108,9 @@ def limit_file_size() -> None:
 def test_a_full_disk_is_a_sentence_and_earlier_blocks_stay(tmp_path: Path) -> None:
     pytest.importorskip("resource", reason="Windows lacks ulimit")
     status, _, err = ended(forked(*LONG, cwd=tmp_path, prepare=limit_file_size))
-    *_, sentence, note = err.splitlines()
+    *_, sentence, note, advice = err.splitlines()
     assert status == 2
+    assert "--resume" in advice
     assert sentence.startswith("tclearn: cannot write the ledger r/ledger/hospital-")
     assert sentence.endswith(": File too large")
     assert note == "tclearn: the blocks recorded so far are on disk: tclearn audit r"

@@ -17,6 +17,7 @@ from tclearn.osutil.portable_names import fold_name, make_portable
 from tclearn.system import flush, flush_data  # the real ones, which conftest.py replaces later
 from tests.support.places import ROOT
 from tests.support.program import TIME_LIMIT_S
+from tests.support.systems import windows_lacks
 
 SOURCES = [
     Path(folder, name)
@@ -110,16 +111,45 @@ def test_reading_needs_memory_by_the_file_and_not_by_the_limit(tmp_path, count, 
         assert read_up_to(file, count) == expected
 
 
-def test_a_lock_keeps_out_another_process_until_its_file_is_closed(tmp_path):
-    code = "import tclearn.system as s; f = open('lock', 'r+b'); print(s.try_lock(f.fileno()))"
+def test_a_lock_keeps_out_another_process_until_it_is_released(tmp_path):
+    code = "import tclearn.system as s; print(s.open_locked('lock', 0o600) is not None)"
 
     def other_process():
         return subprocess.check_output([sys.executable, "-c", code], cwd=tmp_path).strip()
 
-    with (tmp_path / "lock").open("wb") as file:
-        assert system.try_lock(file.fileno())
-        assert other_process() == b"False"
+    descriptor = system.open_locked(tmp_path / "lock", 0o600)
+    assert other_process() == b"False"
+    system.unlock(descriptor)
     assert other_process() == b"True"
+
+
+FORKING = """
+import os, sys
+from tclearn import system
+
+system.unlock(system.open_locked("earlier", 0o600))
+os.unlink("earlier")
+report = open("report", "w")  # takes the number of that descriptor, and perhaps its inode
+system.open_locked("lock", 0o600)
+if os.fork() == 0:
+    print("written by the child", file=report, flush=True)
+    print(flush=True)
+sys.stdin.read()
+"""
+
+
+@windows_lacks("fork")
+def test_a_forked_child_keeps_the_files_of_a_killed_parent_but_not_its_locks(tmp_path):
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-c", FORKING], cwd=tmp_path, **pipes) as parent:
+        assert parent.stdout.readline()
+        assert system.open_locked(tmp_path / "lock", 0o600) is None
+        parent.kill()
+        parent.wait()
+        descriptor = system.open_locked(tmp_path / "lock", 0o600)
+        assert descriptor is not None
+        system.unlock(descriptor)
+    assert (tmp_path / "report").read_text() == "written by the child\n"
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,9 @@ from tclearn.ledger.format.record import frame
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from tclearn.ledger.storage.durability import (
     PRIVATE_MODE,
+    check_still_locked,
     read_regular,
+    remove_file,
     replace_file,
     write_all,
 )
@@ -114,6 +116,7 @@ class WorkFiles:
         """
         with self._lock:
             if self._log is not None:  # a proof's thread may outlive an interrupted run
+                check_still_locked(self._folder)
                 stored = [
                     part if len(part) <= _SMALL_SIZE_MAX else self._put(part) for part in parts
                 ]
@@ -129,7 +132,7 @@ class WorkFiles:
 
     def discard(self, name: Digest) -> None:
         """Free a large part; the results that have it then count as missing."""
-        remove = partial((self._folder / name.hex()).unlink, missing_ok=True)
+        remove = partial(remove_file, self._folder / name.hex())
         if name in self._added:
             remove()
         else:
@@ -142,7 +145,7 @@ class WorkFiles:
     def leave_to_blobs(self, name: Digest) -> None:
         """Remove the copy of a file that the blobs now hold."""
         if name in self._large:
-            (self._folder / name.hex()).unlink(missing_ok=True)
+            remove_file(self._folder / name.hex())
 
     def take_from_blobs(self, name: Digest) -> None:
         """Copy a file that the blobs are about to remove, if a result needs it."""
@@ -156,7 +159,7 @@ class WorkFiles:
             if self._log is not None:
                 os.ftruncate(self._log, self._earlier_bytes)
             for name in self._added:
-                (self._folder / name.hex()).unlink(missing_ok=True)
+                remove_file(self._folder / name.hex())
             self._large -= self._added  # or removing the attempt's blobs would bring them back
 
     def __enter__(self) -> Self:

@@ -9,6 +9,7 @@ from typing import Any
 
 from tclearn.formatting.spreadsheet import csv_text
 from tclearn.ledger.errors import StoreError
+from tclearn.ledger.storage.durability import make_folder
 
 from ...coalition.learning.training.update_log import UpdateRow
 from ...coalition.outcome import Outcome, RoundRow
@@ -105,7 +106,7 @@ def write_tables(outcome: Outcome, folder: Path) -> None:
         StoreError: A file cannot be written.
     """
     try:
-        folder.mkdir(exist_ok=True)
+        make_folder(folder)
         for name, table in tables(outcome).items():
             (folder / f"{name}.csv").write_bytes(csv_text((COLUMNS[name], *table)).encode())
     except OSError as error:
