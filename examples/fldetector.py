@@ -31,10 +31,9 @@ def measure(round):
         return {}
     attacks = torch.tensor([author in round.attackers for author in round.authors])
     flagged = round.state["flagged"]
-    # The mean of no hospitals is NaN, which counts as a missing value.
     return {
-        "attackers_flagged_rate": flagged[attacks].mean(),
-        "honest_flagged_rate": flagged[~attacks].mean(),
+        "attackers_flagged_rate": flagged[attacks].mean() if attacks.any() else None,
+        "honest_flagged_rate": None if attacks.all() else flagged[~attacks].mean(),
     }
 
 

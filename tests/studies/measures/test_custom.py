@@ -232,20 +232,29 @@ def test_means_and_paired_differences_have_students_intervals(run):
 def test_a_metric_may_be_missing_in_some_rounds_seeds_and_cells(run):
     code = """
 def measure(round):
-    values = {"never": float("nan"), "early": 1 if round.number == 1 else None}
-    values["diverged"] = 1 if round.number == 1 else float("inf")
+    values = {"never": None, "early": 1 if round.number == 1 else None}
+    values["recovered"] = 2 if round.number == 3 else float("inf")
     if round.number == 2 and round.weights.norm() > 0 and round.seed % 2:
         values["accuracy"] = True
     return values
 """
     results = run(code, STEPS, "replications=4", "question.against={training.steps: 1}")
     table = results.replications
-    assert table[["never", "diverged"]].isna().all(axis=None)
+    assert table["never"].isna().all()
+    assert (table["recovered"] == 2).all()
+    assert results.curves.dropna(subset="recovered")["round"].unique().tolist() == [3]
     assert (table["early"] == 1).all()
     count = table["accuracy"].count()
     assert 0 < count < len(table)
     assert sum(cell.measures["accuracy"]["count"] for cell in results.facts.cells) == count
     assert results.curves.dropna(subset="early")["round"].unique().tolist() == [1]
+
+
+@pytest.mark.parametrize("value", ["nan", "inf", "-inf"])
+def test_a_final_value_that_is_not_finite_is_refused(run, value):
+    code = returning(f"{{'accuracy': 1 if round.number < 3 else float('{value}')}}")
+    with pytest.raises(ScenarioError, match=f"'accuracy' from measure is {value},.*capped.*None"):
+        run(code)
 
 
 def test_a_threshold_records_metrics_that_only_some_seeds_have(run):

@@ -3,12 +3,14 @@
 import json
 import shlex
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.execution.cell import replications
+from tclearn.studies.measures.rows import CUSTOM_CURVES
 from tclearn.studies.presentation.description import describe
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.page_words import word_verdict
@@ -81,3 +83,26 @@ def test_the_command_that_resumes_a_study_keeps_its_folder_in_one_word(tmp_path)
     (tmp_path / "my study" / "study.json").write_text('{"status": "interrupted"}')
     advice = tclearn("report", "my study", cwd=tmp_path).stderr
     assert shlex.split(advice)[-3:] == ["--out", "my study", "--resume"]
+
+
+@pytest.mark.parametrize("of", ["latency_us", "custom_loss"])
+def test_a_mean_that_omits_runs_is_not_ranked(of):
+    values = {4: [1, 1, None, None], 5: [5000] * 4, 7: [9000] * 4}
+    (line,) = replications(planned(STUDY).families[0].cell(0).task, 0, 1).lines
+    plan = planned(STUDY, "question={kind: mean, of: latency_us}", "sweep.hospitals=[4, 5, 7]")
+    if of == "custom_loss":
+        plan = replace(
+            plan,
+            families=[
+                replace(family, question=replace(family.question, of=of))
+                for family in plan.families
+            ],
+        )
+
+    def list_rows(cell):
+        row = json.loads(line) | {CUSTOM_CURVES: {"custom_loss": {}}, "custom_loss": 1}
+        return [row | {of: value} for value in values[cell.axes["hospitals"]]]
+
+    finding = describe_finding(summarise_rows(plan, list_rows))
+    assert "is lowest with 5 hospitals" in finding
+    assert "1 cell unranked" in finding

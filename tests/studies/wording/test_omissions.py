@@ -36,7 +36,7 @@ def summarise(*settings):
 def test_the_quorum_that_mostly_halts_is_not_the_fastest():
     results = summarise()
     assert results.cells[1].estimate.value < results.cells[0].estimate.value
-    assert "best with quorum 5" in describe_finding(results)
+    assert "with quorum 5. Runs without a value leave 1 cell unranked" in describe_finding(results)
     assert results.refuted
 
 

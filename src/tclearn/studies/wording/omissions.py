@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from tclearn.formatting.humanize import plural
 
-from ..measures import find_measure
+from ..measures import MEASURES, find_measure
 from ..results_schema import CellResult, StudyFacts
 from .captions import name_ties
 
@@ -20,6 +20,14 @@ def count_failed(cell: CellResult, of: str) -> int:
 def compute_failed_share(cell: CellResult) -> float:
     """The share of the runs behind a cell's estimate that failed."""
     return count_failed(cell, cell.estimate.of) / max(1, cell.replications)
+
+
+def has_partial_mean(results: StudyFacts, cell: CellResult) -> bool:
+    """Whether a cell's mean leaves out runs that failed, or may have, as for a custom metric."""
+    of = cell.estimate.of
+    may_fail = of not in MEASURES or find_measure(of).missing_is_failure
+    is_mean = results.question_of(cell).kind != "quantile" and cell.estimate.value is not None
+    return may_fail and is_mean and cell.count_missing(of) > 0
 
 
 def describe_failures(results: StudyFacts) -> str:
