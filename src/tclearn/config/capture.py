@@ -7,14 +7,14 @@ are a quorum by themselves. Elections, stake and convictions change the draw, an
 
 import math
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from itertools import accumulate
 from typing import Final
 
 from .scenario import Scenario
 from .schema.quorum_sets import count_quorum
 
 RISK_MAX: Final = 0.01
-"""The chance of a failed run below which `find_safe_lottery` calls a committee large enough."""
+"""The chance of a failed run below which a committee counts as large enough."""
 
 LOT_ONLY: Final = "elections and stake can change these chances"
 """The caveat that goes with every chance from this module."""
@@ -52,7 +52,7 @@ class Chance:
 
 @dataclass(frozen=True, slots=True)
 class Capture:
-    """The chances of a number of attackers, who are chosen without a look at the draws."""
+    """The chances of a number of attackers, who are chosen without looking at the draws."""
 
     attackers: int
     halt: Chance
@@ -61,6 +61,21 @@ class Capture:
     """They can have two blocks decided for one round, if they also control the network."""
     quorum: Chance
     """They are a quorum of a round's committee, and can have any model accepted."""
+
+    @property
+    def risk(self) -> float:
+        """The larger of the run's chances of a halt and of a fork."""
+        return max(self.halt.run, self.fork.run)
+
+
+@dataclass(frozen=True, slots=True)
+class CaptureRisks:
+    """The risks of a scenario's committees. The index of each tuple is the number of attackers."""
+
+    lottery: Lottery
+    chances: tuple[Capture, ...]
+    safe_committees: tuple[Lottery | None, ...]
+    """The smallest committee with a risk below 1 %; None if not even all hospitals are enough."""
 
 
 def make_lottery(scenario: Scenario) -> Lottery | None:
@@ -77,7 +92,7 @@ def compute_capture(lottery: Lottery, attackers: int) -> Capture:
     A crashed hospital keeps its seats, so it counts as an attacker for a halt.
     """
     others = lottery.hospitals - attackers
-    own_ways, other_ways = _binomials(attackers), _binomials(others)
+    own_ways, other_ways = _list_binomials(attackers), _list_binomials(others)
     ways = {
         seats: own_ways[seats] * other_ways[lottery.voters - seats]
         for seats in range(max(0, lottery.voters - others), min(lottery.voters, attackers) + 1)
@@ -100,25 +115,36 @@ def compute_capture(lottery: Lottery, attackers: int) -> Capture:
     return Capture(attackers, halt, fork, reach(lottery.quorum))
 
 
-def find_safe_lottery(scenario: Scenario, attackers: int) -> Lottery | None:
-    """Return the smallest committee whose chances of a halt and a fork are both below `RISK_MAX`.
+def list_capture_risks(scenario: Scenario) -> CaptureRisks | None:
+    """Return the risks for every number of attackers, or None if all hospitals vote."""
+    lottery = make_lottery(scenario)
+    if lottery is None:
+        return None
+    counts = range(lottery.hospitals + 1)
 
-    A rule is applied to each size, and a stated `quorum` keeps its share of the seats. Returns None
-    if no size is enough, not even all hospitals.
-    """
-    protocol, names = scenario.protocol, scenario.hospitals
-    for voters in range(1, len(names) + 1):
-        if protocol.quorum is None:
-            quorum = count_quorum(protocol.model_copy(update={"voters": voters}), names)
-        else:
-            quorum = math.ceil(protocol.quorum * voters / (protocol.voters or len(names)))
-        lottery = Lottery(len(names), voters, quorum, scenario.rounds)
-        capture = compute_capture(lottery, attackers)
-        if max(capture.halt.run, capture.fork.run) < RISK_MAX:
-            return lottery
-    return None
+    # More attackers never make a committee safer, so one pass over the sizes serves all numbers.
+    safe_committees: list[Lottery | None] = []
+    candidates = (_resize(lottery, scenario, voters) for voters in counts[1:])
+    candidate = next(candidates, None)
+    for attackers in counts:
+        while candidate is not None and compute_capture(candidate, attackers).risk >= RISK_MAX:
+            candidate = next(candidates, None)
+        safe_committees.append(candidate)
+
+    chances = tuple(compute_capture(lottery, attackers) for attackers in counts)
+    return CaptureRisks(lottery, chances, tuple(safe_committees))
 
 
-@lru_cache(maxsize=4)
-def _binomials(count: int) -> tuple[int, ...]:
-    return tuple(math.comb(count, chosen) for chosen in range(count + 1))
+def _resize(lottery: Lottery, scenario: Scenario, voters: int) -> Lottery:
+    """Apply the rule to another number of voters; a stated `quorum` keeps its share of them."""
+    if scenario.protocol.quorum is None:
+        protocol = scenario.protocol.model_copy(update={"voters": voters})
+        quorum = count_quorum(protocol, scenario.hospitals)
+    else:
+        quorum = math.ceil(lottery.quorum * voters / lottery.voters)
+    return replace(lottery, voters=voters, quorum=quorum)
+
+
+def _list_binomials(count: int) -> list[int]:
+    """A row of Pascal's triangle, which is much faster than `math.comb` for each entry."""
+    return list(accumulate(range(count), lambda ways, k: ways * (count - k) // (k + 1), initial=1))

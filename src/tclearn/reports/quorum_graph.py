@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+from tclearn.analysis.quorums.capture import tabulate_capture
 from tclearn.analysis.quorums.graph import TrustNode
 from tclearn.analysis.quorums.report import QuorumAnalysis
 from tclearn.analysis.quorums.words import describe_analysis, describe_forking_groups
@@ -48,14 +49,16 @@ def render_quorum_page(report: QuorumAnalysis) -> str:
         (Table(("",), answers, key="answers", title="Answers"), _chart_quorum_sets(report, words)),
     )
 
-    player = _build_player(report)
+    sections = [_build_player(report), section]
+    if report.capture is not None:
+        sections.insert(0, PageSection("voters", "Voters", "", (tabulate_capture(report.capture),)))
     return render(
         Page(
             kicker="tclearn · quorums",
             title=Path(report.graph.source).name,
             verdict=_verdict(report),
             facts=facts,
-            sections=(section,) if player is None else (player, section),
+            sections=tuple(filter(None, sections)),
         )
     )
 
@@ -93,6 +96,11 @@ def _verdict(report: QuorumAnalysis) -> Verdict:
         return Verdict("unsure", "Quorum intersection is undecided", _TOO_SLOW)
     if not report.intersection:
         return Verdict("bad", "Two quorums are disjoint", "They can decide differently.")
+
+    if report.capture is not None:
+        lottery = report.capture.lottery
+        reason = f"{lottery.halting} of its voters can halt it, and {lottery.forking} can fork it."
+        return Verdict("warning", "A committee decides each block", reason)
 
     # Intersection protects only if one of the shared nodes is honest.
     splitting = report.splitting_whole

@@ -5,10 +5,13 @@ members from the genesis block on. A *tag* is an attribute of hospitals, such as
 divides them into groups that may fail together.
 """
 
+from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import accumulate
 
 import numpy as np
 
+from tclearn.config.capture import make_lottery
 from tclearn.consensus.quorums.analysis import (
     Minimum,
     SetFamily,
@@ -23,6 +26,7 @@ from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.stored.walk import walk_sound
 
+from ..quorums.graph import list_group_members
 from ..quorums.inputs import scenario_trust
 from ..replay.comparison import Unit, Value
 from ..replay.score_basis import name_test_metric
@@ -97,6 +101,12 @@ def _count_groups(run: RunResult, start: ChainState | None, tag: str) -> tuple[V
     if tag not in graph.tags:
         return None, None
     fbas, groups = graph.fbas(), graph.groups(tag)
+    if (lottery := make_lottery(run.scenario)) is not None:
+        # Any hospitals can be drawn together, so the largest groups are the most harmful.
+        sizes = sorted(map(len, list_group_members(groups).values()), reverse=True)
+        totals = list(accumulate(sizes, initial=0))
+        halting = bisect_left(totals, lottery.halting)
+        return bisect_left(totals, lottery.forking), _count_absences(run, start, groups, halting)
     splitting = minimal_splitting_groups(fbas, groups, after(STEPS_MAX))
     blocking = analyse_groups(fbas, groups, after(STEPS_MAX)).blocking
     return _count_smallest(splitting), _count_absences(

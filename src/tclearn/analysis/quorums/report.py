@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import Final, Literal
 
+from tclearn.config.capture import CaptureRisks, list_capture_risks
 from tclearn.consensus.quorums.analysis import (
     Deadline,
     Fbas,
@@ -100,6 +101,9 @@ class QuorumAnalysis:
 
     None if all those nodes are in the core, or if there are too many nodes.
     """
+    capture: CaptureRisks | None = None
+    """With `protocol.voters`, the chances that attackers capture a committee by lot, which
+    elections and stake can change. The other answers then concern the first block."""
 
     @property
     def has_quorum(self) -> bool:
@@ -168,6 +172,7 @@ def analyse(
         splitting_sets=minimal_splitting_sets(core_fbas, deadline()),
         groups=groups,
         merged=None if groups is None else analyse_groups(core_fbas, groups, deadline()),
+        capture=None if graph.scenario is None else list_capture_risks(graph.scenario),
     )
     forking_groups = _find_forking_groups(analysis, satisfiable_fbas, deadline())
     analysis = replace(analysis, forking_groups=forking_groups)

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import asdict
 from typing import Final
 
+from tclearn.analysis.quorums.capture import explain_capture, tabulate_capture
 from tclearn.analysis.quorums.faulty import Intactness
 from tclearn.analysis.quorums.graph import TrustGraph
 from tclearn.analysis.quorums.inputs import HospitalGroups
@@ -24,7 +25,7 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.exit_status import ExitStatus, choose_status
 from tclearn.formatting.humanize import abbreviate_names, plural, printable
-from tclearn.formatting.parts import Output
+from tclearn.formatting.parts import Output, Part
 from tclearn.installing import how_to_install
 
 YAML_WIDTH: Final = 79
@@ -52,7 +53,7 @@ def analysis_output(
     Given the `probability` that one node fails, add the probabilities of a halt and of a fork.
     """
     probabilities = () if probability is None else failure_probabilities(report, probability)
-    lines = [
+    lines: list[Part] = [
         *"\n".join(describe_analysis(report)).split("\n"),
         *map(probability_sentence, probabilities),
     ]
@@ -60,7 +61,12 @@ def analysis_output(
         command = how_to_install("ortools", "python-sat")
         gains = missing_solvers().items()
         lines += [f"A solver would help: {module}: {command} {gain}." for module, gain in gains]
-    more = {"chances": list(map(asdict, probabilities))} if probabilities else {}
+    more: dict[str, object] = {"chances": list(map(asdict, probabilities))} if probabilities else {}
+    if (capture := report.capture) is not None:
+        explanation = explain_capture(capture.lottery)
+        lines = [tabulate_capture(capture), explanation, "", *lines]
+        more["capture"] = asdict(capture)
+        more["remarks"] = [*report.graph.remarks(report.groups, report.failed), explanation]
     return Output([*lines, *written], {**report_json(report), **more}, _status(report))
 
 
