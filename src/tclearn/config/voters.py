@@ -3,7 +3,8 @@
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.committee import VoterRule
-from tclearn.ledger.voters import draw_voters, trust_in
+from tclearn.ledger.format.versions import CURRENT
+from tclearn.ledger.voters import Lot, draw_voters, trust_in
 
 from .rng import stream_seed
 from .scenario import Scenario
@@ -28,3 +29,13 @@ def first_quorum_sets(scenario: Scenario) -> dict[NodeId, QuorumSet]:
     if rule is None:
         return declared_quorum_sets(scenario.protocol, scenario.founders)
     return trust_in(draw_voters(rule, 1, scenario.founders), rule, scenario.founders)
+
+
+def list_first_voters(scenario: Scenario) -> tuple[NodeId, ...]:
+    """Return the first block's committee, its leader first; all hospitals if none is drawn."""
+    rule = make_voter_rule(scenario)
+    if rule is None:
+        return scenario.hospitals
+    lot = Lot(rule)
+    voters = lot.draw(1, scenario.hospitals)
+    return tuple(dict.fromkeys((CURRENT.leader(lot.draw_turn(1), voters), *voters)))

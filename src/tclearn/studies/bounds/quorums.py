@@ -14,6 +14,7 @@ from typing import Final, Literal, TypeAlias
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.quorum_sets import DEFAULT
 from tclearn.config.schema.sections import ProtocolSection, QuorumSetSection
+from tclearn.config.voters import list_first_voters
 from tclearn.simulation.engine.network import find_relay_graph
 
 from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_counts, without
@@ -155,9 +156,12 @@ def quorum_size(rule: str, hospital_count: int) -> int:
 
 
 def quorums_of(scenario: Scenario, down: Set[str] = frozenset()) -> Quorums:
-    """The quorums that a scenario declares, among the hospitals that are not `down`."""
+    """The quorums that a scenario declares, among the hospitals that are not `down`.
+
+    If it draws voters, they are the first block's. Each later block has bounds of the same size.
+    """
     protocol = scenario.protocol
-    names = frozenset(scenario.hospitals)
+    names = frozenset(list_first_voters(scenario))
     trust = tuple(
         (name, without(_declared(protocol, name, names), down))
         for name in scenario.hospitals

@@ -19,6 +19,9 @@ Hospitals that the scenario keeps down throughout belong to no quorum. Theory ma
 about its other faults, other attacks, lossy networks or random verdicts.
 The numbers come from `bounds`, which shares no code with the protocols or the attacks.
 
+If voters are drawn, `config.capture` gives the rates of forks by a split, and of halts by silence
+or crashes. A custom rule may elect the voters, so it has no theory.
+
 A hospital is assumed to decide whenever one of its quorums runs. SCP does not promise that if
 quorums are disjoint, because the rest of a quorum can decide without it. A measured halt may then
 need fewer faults than predicted.
@@ -32,9 +35,11 @@ from typing import Final, Literal
 
 from pydantic import TypeAdapter, ValidationError
 
+from tclearn.config.capture import Lottery, compute_capture, make_lottery
 from tclearn.config.faults import Bias, Crash, Fault, Poison, Silence, Split
 from tclearn.config.scenario import Scenario
 from tclearn.config.schema.units import PPM
+from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.adversaries import FaultTimeline
 from tclearn.simulation.adversaries.expansion import find_unusable
@@ -47,7 +52,7 @@ from tclearn.simulation.engine.protocols import protocol_kind
 from ..bounds.quorums import Power, Quorums, quorums_of
 from ..definition.family import Cell, Family, Question
 from ..errors import StudyError
-from ..execution.cell import SPLIT, fill_fault, find_unfit_for
+from ..execution.cell import SPLIT, fill_fault, find_unfit_for, parse_roles
 from ..execution.task import CellTask
 from ..faults.incentives import PRICED
 from ..faults.placement import Placement, place, place_groups, purpose_of
@@ -108,6 +113,8 @@ def predict_fewest(task: CellTask, of: str) -> int | None:
     """The fewest hospitals that can fork or halt the ledger with any fault; None if unknown."""
     if task.by is not None or task.scenario.notices or of not in ("agreement", "termination"):
         return None
+    if task.scenario.protocol.voters and find_unusable(task.scenario):
+        return None  # it depends on the seats that the lot gives to those that are down
     quorums = _running_quorums(task.scenario)
     if of == "agreement":
         return quorums.fewest_splitting
@@ -217,6 +224,8 @@ def _has_theory(task: CellTask, question: Question) -> bool:
 
 def _predict_task(task: CellTask, question: Question) -> _Rate | None:
     """Return the predicted rate as a function of the number of faulty hospitals or groups."""
+    if (lottery := make_lottery(task.scenario)) is not None:
+        return _predict_capture(task, question.of, lottery)
     if not _has_theory(task, question):
         return None
     scenario = _heal_network(task, question.of)
@@ -243,6 +252,36 @@ def _predict_task(task: CellTask, question: Question) -> _Rate | None:
         size = len(_running_quorums(scenario).hospitals)  # a fork needs two honest ones
         return lambda count: rate(count) if count <= size - 2 else 1.0
     return lambda count: rate(_count_corrupted_in_time(task, count))
+
+
+def _predict_capture(task: CellTask, of: str, lottery: Lottery) -> _Rate | None:
+    """Predict the rate of agreement or termination in full runs whose voters are drawn by lot."""
+    scenario = task.scenario
+    rules = () if scenario.combination is None else scenario.combination.rules
+    is_custom = any(map(is_plugin, (scenario.protocol.name, *rules)))
+    if not task.fault or task.by or is_custom or not _is_covered_by_theory(scenario):
+        return None
+    # Poison adds blocks, with quarantines, and a capture may cut the routes between hospitals.
+    if not all(map(is_down_throughout, scenario.faults)) or find_relay_graph(scenario) is not None:
+        return None
+
+    down_count = len(find_unusable(scenario))
+    faults = parse_roles(task.fault, scenario)
+    is_fork = of == "agreement" and isinstance(faults[0], Split)
+    is_halt = of == "termination" and all(map(is_down_throughout, faults))
+    is_aimed = is_halt and task.placement in ("targeted", "leaders") and task.chance is None
+    if not (is_fork or is_halt) or (down_count and (is_fork or is_aimed or task.chance)):
+        return None
+
+    def survive(count: int) -> float:
+        if is_aimed:  # these hospitals are taken from the first committee
+            return 0.0 if count >= lottery.halting else 1.0
+        capture = compute_capture(lottery, min(count + down_count, lottery.hospitals))
+        return 1 - (capture.fork if is_fork else capture.halt).run
+
+    if (chance := task.chance) is not None:
+        return lambda _: survival(chance, scenario.hospitals, {}, lambda _: None, survive)
+    return survive
 
 
 def _count_corrupted_in_time(task: CellTask, count: int) -> int:

@@ -22,7 +22,7 @@ def add_lower_halts(threshold: ThresholdResult, task: CellTask) -> ThresholdResu
     `stranding` lists tolerated hospitals whose silence leaves another without a quorum.
     `leaders_matter` says that faulty leaders might do more harm than the targeted hospitals.
     """
-    if not task.attacks_termination or task.finds_own_hospitals:
+    if not task.attacks_termination or task.finds_own_hospitals or task.scenario.protocol.voters:
         return threshold
     if silent := _find_fewer_stranding(threshold, task):
         threshold = threshold.model_copy(update={"stranding": silent})

@@ -57,6 +57,8 @@ def account_for_time_limit(row: Row, run: Trial | Scenario) -> Iterator[FaultAcc
         return
     if isinstance(run, Trial):
         protocol, faults, quorum_sets = run.protocol, run.faults, run.quorum_sets
+    elif run.protocol.voters:
+        return  # a split waits for a committee that it can fork, and the run records if none came
     else:
         protocol, faults = run.protocol.name, expand_faults(run).faults
         quorum_sets = declared_quorum_sets(run.protocol, run.hospitals)

@@ -2,6 +2,7 @@
 
 from typing import Final, Literal
 
+from tclearn.config.capture import LOT_ONLY
 from tclearn.formatting.humanize import abbreviate_names, join_names, plural
 from tclearn.simulation.adversaries.reach import FORK_NEEDS_PARTITION
 from tclearn.simulation.runs.summary_parts.performance import name_metric
@@ -35,6 +36,7 @@ def list_conditions(results: StudyFacts) -> tuple[str, ...]:
         _state_lasting_partition(results),
         _state_caught_attackers(results),
         _state_ledger(results),
+        _state_lot(results),
         _state_level(results),
         _state_margin(results),
         _state_own_faults(results),
@@ -162,6 +164,14 @@ def _state_ledger(results: StudyFacts) -> str:
         "Where every quorum needs a faulty hospital, a run also halts if it cannot record a "
         "decision, or if the end of the ledger is not accepted; more time rarely helps there."
     )
+
+
+def _state_lot(results: StudyFacts) -> str:
+    # Runs that train have a theory only if their voters are drawn.
+    has_theory = any(cell.estimate.theory is not None for cell in results.cells)
+    if results.fidelity == "protocol" or not has_theory:
+        return ""
+    return f"Theory assumes that a lot draws the voters; {LOT_ONLY}."
 
 
 def _state_level(results: StudyFacts) -> str:
