@@ -8,6 +8,7 @@ from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
+from tclearn.analysis.quorums.capture import tabulate_capture
 from tclearn.formatting.humanize import join_names, plural
 from tclearn.formatting.parts import Table
 from tclearn.formatting.shell import command_line
@@ -139,6 +140,7 @@ def tolerance_page(folder: Path) -> Page:
         verdict=replace(_verdict(facts), label=_label_measurement(facts)),
         sections=(
             PageSection("thresholds", "Thresholds", words, overview),
+            *_show_capture(facts),
             *_show_votes(facts),
             PageSection(
                 key="model",
@@ -176,6 +178,12 @@ def draw_opening(result: FaultTolerance) -> LineChart | GridChart:
     """The figure with which the page of a result opens."""
     facts = TypeAdapter(ToleranceFacts).validate_python({**result.to_json(), "advice": ""})
     return chart_scores(facts) or _chart_thresholds(facts)
+
+
+def _show_capture(facts: ToleranceFacts) -> Iterator[PageSection]:
+    if facts.capture is not None:
+        words = "The ledger's thresholds above apply if all attackers are drawn to vote together."
+        yield PageSection("voters", "Voters", words, (tabulate_capture(facts.capture),))
 
 
 def _show_votes(facts: ToleranceFacts) -> Iterator[PageSection]:

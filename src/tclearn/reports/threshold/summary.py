@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final, TypeAlias
 
+from tclearn.analysis.quorums.capture import explain_capture, tabulate_capture
 from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import Facts, Paragraph, Part, Span, Text, bold
 from tclearn.formatting.shell import quote_word
@@ -37,6 +38,8 @@ def tolerance_parts(result: FaultTolerance, *, verbose: bool = False) -> Iterato
     """Yield the table of attackers, the answer, and then a few named lines or all the evidence."""
     title = result.scenario.name + ("" if result.extent == "complete" else " (provisional)")
     answer = state_answer(result.thresholds, len(result.scenario.hospitals), result.scores)
+    if (capture := result.capture) is not None:
+        yield from (tabulate_capture(capture), Paragraph(explain_capture(capture.lottery)), "")
     table = tabulate_attackers(result.thresholds, result.scores)
     yield from (table, Paragraph(table.about), "") if table.about else (table, "")
     yield from (Paragraph(bold(f"{title}: {answer}.")), "")
@@ -92,6 +95,10 @@ def _list_limits(result: _Result) -> Iterator[str]:
         yield explain_doubt(model, result.scores)
     for drop in list_framing(result.scores)[:1]:
         yield f"{plural(len(drop.hospitals), 'attacker')} can have an honest hospital quarantined"
+
+    if result.capture is not None:
+        yield "the ledger's thresholds are computed for attackers who are drawn to vote together"
+        yield "the model's attackers do not use the public draws"
 
     weakest = find_weakest_of_ledger(rows)
     if weakest.members:

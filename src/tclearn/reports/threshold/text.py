@@ -223,7 +223,8 @@ def list_advice(result: FaultTolerance, *, is_brief: bool = False) -> list[Text]
         if result.thresholds[result.weakest[0]].attack == ATTACKS["cut"]:
             return ["Add links to network.graph, so that messages can bypass these hospitals."]
         if not is_brief:
-            lines.append(f"Two-thirds quorums need {3 * count + 1} members to tolerate {count}.")
+            who = "members" if result.capture is None else "voters"
+            lines.append(f"Two-thirds quorums need {3 * count + 1} {who} to tolerate {count}.")
     return lines
 
 

@@ -19,6 +19,7 @@ shortened run. G is the shared validation set, and L a hospital's local one.
 The ledger
     memberships, failed_changes   the members and quorum sets that have to be tested
     ledger_thresholds, stranding  the rows halt, reject, accept and fork
+    committees                    those rows if voters are drawn
 
 The model
     model_threshold               the row, read from the drop of each number of attackers

@@ -139,7 +139,10 @@ def _list_attempts(
     """Yield the scenarios that may show a failure, the closest to the user's first."""
     attackers = tuple(map(NodeId, row.hospitals))
     faults = fill_fault(_FAULTS.get(row.attack, {}), attackers)
-    if failure == "fork":
+    is_drawn = scenario.protocol.voters is not None  # then the first attacker leads round 1
+    if failure == "fork" and is_drawn:
+        faults = [{**LEDGER_FAULTS["fork"], "hospitals": list(attackers)}]
+    elif failure == "fork":
         attackers, faults = _plan_fork(members, attackers)
 
     # Full runs are slow, so each has only the rounds that its failure needs.
@@ -150,7 +153,7 @@ def _list_attempts(
         rounds = 2
         faults += fill_fault({"kind": "silence", "from_round": 2}, attackers)
         faults += _divide_votes(members, attackers)
-    if failure == "accept" and attackers:  # the bad model comes when one of them leads
+    if failure == "accept" and attackers and not is_drawn:  # the bad model needs their turn
         leaders = sorted(members.keys["hospitals"], key=natural_sort_key)
         rounds += min(map(leaders.index, attackers))
     effect = "a hospital is cut off" if row.stranded else FAILURES[failure]
@@ -167,6 +170,8 @@ def _list_attempts(
     # graph, that seed gives the same graph, so that the same hospitals relay the messages.
     further_seeds = (replication_seed(scenario.seed, index) for index in range(_HALT_SEEDS_MAX))
     for seed in dict.fromkeys((scenario.seed, row.seed or scenario.seed, *further_seeds)):
+        if is_drawn and seed != scenario.seed:
+            break  # it would draw other voters
         yield runs[0].model_copy(update={"seed": seed})
     yield from runs[1:]
 

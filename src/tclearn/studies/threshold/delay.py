@@ -34,6 +34,8 @@ def measure_delay(
         StudyInterruptedError: The user has asked to stop.
     """
     scenario = scorer.scenario
+    if scenario.protocol.voters:
+        return None  # drawn leaders take no turns, so no number of rounds is sure to suffice
     wasted_rounds = sum(leader in attack.hospitals for leader in list_leaders(scenario))
     if attack.name != "silence" or not wasted_rounds:
         return None

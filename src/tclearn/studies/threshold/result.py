@@ -11,6 +11,7 @@ from enum import Enum, auto
 from pathlib import Path
 from typing import Any, Final, Literal, Self, TypeAlias
 
+from tclearn.config.capture import CaptureRisks
 from tclearn.config.scenario import Scenario
 
 from ..estimation.sides import compare
@@ -426,6 +427,7 @@ class ToleranceFacts:
     votes: RealVotes | None = None
     """The outcomes of real votes on the scenario's data; None if they were not measured."""
     defence: DefenceTrial | None = None
+    capture: CaptureRisks | None = None
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
     sites: Mapping[str, str] | None = None
@@ -459,6 +461,9 @@ class FaultTolerance:
     quorum_change: QuorumChange | None = None
     """The quorum settings that raise the threshold; only searched for if the ledger is the weakest
     point."""
+    capture: CaptureRisks | None = None
+    """With `protocol.voters`, the chances that attackers capture a committee by lot, which
+    elections and stake can change. The ledger's rows then count attackers in one committee."""
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
     sites: Mapping[str, str] | None = None
@@ -493,6 +498,7 @@ class FaultTolerance:
             "fork_run": None if run is None else {**asdict(run), "path": str(run.path)},
             "defence": None if self.defence is None else asdict(self.defence),
             "quorum_change": None if self.quorum_change is None else asdict(self.quorum_change),
+            **({"capture": asdict(self.capture)} if self.capture else {}),
             "revealing_colluders": self.revealing_colluders,
             **({"sites": dict(self.sites)} if self.sites else {}),
             "notes": list(self.notes),

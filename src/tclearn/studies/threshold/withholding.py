@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from statistics import fmean
 from typing import Final
 
+from tclearn.config.capture import make_lottery
 from tclearn.config.faults import TACTICS
 from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import greatest_quorum
@@ -71,6 +72,8 @@ def _take_team(space: PlanSpace, preferred: Sequence[NodeId]) -> list[NodeId] | 
     Any that would leave the others without a quorum are skipped, because halts are measured
     separately.
     """
+    if (lottery := make_lottery(space.scenario)) is not None:
+        return list(space.fill_team(preferred)) if space.count < lottery.halting else None
     sets = declared_quorum_sets(space.scenario.protocol, space.scenario.founders)
     team: list[NodeId] = []
     for hospital in dict.fromkeys((*preferred, *space.hospitals)):
