@@ -2,10 +2,12 @@
 
 from itertools import combinations, product
 
+import numpy as np
 import pytest
 from scipy.stats import hypergeom
 
-from tclearn.config.capture import Lottery, compute_capture, find_safe_lottery, make_lottery
+from tclearn.config.capture import Lottery, compute_capture, list_capture_risks, make_lottery
+from tclearn.config.schema.quorum_sets import declared_quorum_sets
 from tests.support.trust_scenarios import scenario as scenario_of
 
 
@@ -64,18 +66,29 @@ def test_a_scenario_counts_its_rule_among_the_voters():
         assert make_lottery(scenario) == Lottery(20, 10, quorum, 3)
 
 
-@pytest.mark.parametrize(("attackers", "voters"), [(0, 1), (10, 25), (20, 55), (33, 100)])
-def test_the_smallest_safe_committee_is_the_first_below_one_percent(attackers, voters):
+def test_the_smallest_safe_committee_is_the_first_below_one_percent():
     scenario = scenario_of(hospitals=100, rounds=200, protocol={"voters": 10})
-    risks = {k: hypergeom.sf(k - (2 * k // 3 + 1), 100, attackers, k) for k in range(1, 101)}
-    assert min(k for k, risk in risks.items() if 1 - (1 - risk) ** 201 < 0.01) == voters
-    assert find_safe_lottery(scenario, attackers) == Lottery(100, voters, 2 * voters // 3 + 1, 200)
+    safe = list_capture_risks(scenario).safe_committees
+    for attackers, voters in (0, 1), (10, 25), (20, 55), (33, 100):
+        sizes = np.arange(1, 101)
+        halts = hypergeom.sf(sizes - (2 * sizes // 3 + 1), 100, attackers, sizes)
+        assert sizes[1 - (1 - halts) ** 201 < 0.01][0] == voters
+        assert safe[attackers] == Lottery(100, voters, 2 * voters // 3 + 1, 200)
+    assert set(safe[34:]) == {None}
 
 
-def test_no_committee_is_safe_against_a_third():
-    assert find_safe_lottery(scenario_of(hospitals=30, protocol={"voters": 7}), 11) is None
+@pytest.mark.parametrize("protocol", [{}, {"rule": "majority"}, {"rule": "3/4"}, {"quorum": 2}])
+def test_no_smaller_committee_is_safe_although_the_search_never_goes_back(protocol):
+    risks = list_capture_risks(scenario_of(hospitals=24, protocol={"voters": 4, **protocol}))
+    share = {"majority": 1 / 2, "3/4": 3 / 4}.get(protocol.get("rule"), 2 / 3)
+    quorums = {k: -(-k // 2) if "quorum" in protocol else int(share * k) + 1 for k in range(1, 25)}
+    lotteries = [Lottery(24, voters, quorum, 1) for voters, quorum in quorums.items()]
+    for attackers, smallest in enumerate(risks.safe_committees):
+        safe = (one for one in lotteries if compute_capture(one, attackers).risk < 0.01)
+        assert smallest == next(safe, None)
 
 
-def test_a_stated_quorum_keeps_its_share_of_a_larger_committee():
-    scenario = scenario_of(hospitals=40, rounds=200, protocol={"voters": 4, "quorum": 3})
-    assert find_safe_lottery(scenario, 2) == Lottery(40, 8, 6, 200)
+def test_no_caller_gets_the_quorum_sets_of_all_if_voters_are_drawn():
+    scenario = scenario_of(hospitals=10, protocol={"voters": 4})
+    with pytest.raises(ValueError, match=r"protocol\.voters"):
+        declared_quorum_sets(scenario.protocol, scenario.hospitals)

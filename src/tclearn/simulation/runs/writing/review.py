@@ -6,7 +6,7 @@ from itertools import count
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.schema.quorum_sets import declared_quorum_sets
+from tclearn.config.voters import first_quorum_sets
 from tclearn.consensus.quorums.analysis import (
     Fbas,
     UndecidedError,
@@ -65,7 +65,7 @@ def check_disjoint_quorums(scenario: Scenario) -> str | None:
     if scenario.expect.agreement in ("violated", "any"):
         return None
     until = time.monotonic() + _TIME_LIMIT_S
-    fbas = Fbas(declared_quorum_sets(scenario.protocol, scenario.founders))
+    fbas = Fbas(first_quorum_sets(scenario))
     try:
         quorums = disjoint_quorums(fbas, lambda: time.monotonic() > until)
     except UndecidedError:
@@ -91,6 +91,8 @@ def check_smallest_quorum(genesis: Block, *, has_scoring: bool = False) -> str |
     steps = count()
     fbas = Fbas(state.members.quorum_sets)
     quorum = minimum_quorum(fbas, lambda: next(steps) > _SEARCH_STEPS_MAX).members
+    if quorum is not None:  # those without a seat may be in the next committee, so they must run
+        quorum |= state.members.nodes.keys() - state.members.voters
     sheets_min = count_sheets_min(state) if has_scoring else 0
     if quorum is None or (has_enough_authors(state, quorum) and len(quorum) >= sheets_min):
         return None
