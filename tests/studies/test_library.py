@@ -40,6 +40,7 @@ REDUCED: dict[str, tuple[str, ...]] = {
     "round-latency": ("sweep.hospitals=[4]", "replications=10"),
     "random-liars": ("sweep.chance={20 %: {faulty.chance: 20 %}}", "replications=30"),
     "committee": ("sweep.hospitals=[7]", "replications=40"),
+    "committee-capture": ("sweep.protocol.voters=[4]", "replications=8", "replications_where=[]"),
     "liveness": (
         "scenario.hospitals=7",
         "faulty.count=[2]",

@@ -127,6 +127,7 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "adaptive",
         "random-liars",
         "committee",
+        "committee-capture",
         "real-trust-graphs",
     ),
     "Latency and cost": (
