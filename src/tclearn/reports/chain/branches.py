@@ -88,6 +88,8 @@ class ChainTree:
     initial_score: int | None = None
     """The initial model's score on the shared validation set G in millionths, according to the
     run's unaudited records."""
+    folder: Path | None = None
+    """The run or shared copy that has the model files; None if there is none."""
 
     @property
     def norm(self) -> NormRule | None:
@@ -168,7 +170,7 @@ def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) ->
     """Read the reference replica's branch, and every other that the audit has followed."""
     branches = [Branch(reference.name, reference.blocks)]
     if audit is None:
-        return ChainTree(tuple(branches), (), forked=False)
+        return ChainTree(tuple(branches), (), forked=False, folder=run)
 
     # A replica whose head is on no branch either extends one, or starts a new one.
     heads = {
@@ -201,7 +203,8 @@ def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) ->
         for finding in audit.findings
     )
     faults = list_proven_faults(audit.findings, audit.recorded)
-    return ChainTree(tuple(branches), tuple(faults), forked, _find_doubtful(branches, audit))
+    doubtful = _find_doubtful(branches, audit)
+    return ChainTree(tuple(branches), tuple(faults), forked, doubtful, folder=run)
 
 
 def find_branch_sources(run: Path, audit: AuditReport) -> dict[str, Path]:

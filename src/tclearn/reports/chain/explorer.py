@@ -19,7 +19,7 @@ from ..offences import OFFENCES
 from .blocks import StoredBlock, block_anchor, block_look
 from .branches import ChainTree
 from .picture import COLUMNS_MAX
-from .submitted import describe_submitted
+from .submitted import describe_submitted, find_dropped
 
 HEIGHTS_MAX: Final = 200
 """The most heights that the explorer lists, in addition to those in the picture of the chain."""
@@ -27,9 +27,16 @@ SIGNERS_MAX: Final = 3000
 """The approximate limit on the signers of all listed blocks, for large coalitions."""
 
 
+def _count_signers(stored: StoredBlock) -> int:
+    """Measure the text of a block in signers, each of which takes the room of about ten scores."""
+    body = stored.block.core.body
+    score_count = len(body.sheets) * len(body.entries) if isinstance(body, ModelCandidate) else 0
+    return len(stored.block.seal.votes) + score_count // 10
+
+
 def _list_heights(tree: ChainTree) -> list[int]:
     """The heights that the explorer lists, including all that have a sequence diagram."""
-    signers = max(len(stored.block.seal.votes) for stored in tree.branches[0].blocks)
+    signers = max(map(_count_signers, tree.branches[0].blocks))
     most = min(HEIGHTS_MAX, SIGNERS_MAX // max(1, signers))
     drawn = (height for height, _, _ in tree.iter_distinct_blocks(list(tree.drawn_slots or ())))
     return sorted({*tree.choose_heights(most), *tree.choose_heights(COLUMNS_MAX), *drawn})
@@ -135,7 +142,7 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
             yield "norm proofs", "none"
     if isinstance(body, ModelCandidate):
         yield "claimed score on G", percent(body.global_score)
-        yield from describe_submitted(body)
+        yield from describe_submitted(body, tree.folder and find_dropped(body, tree.folder))
     elif isinstance(body, EvidenceNotice):
         culprits = ", ".join(body.culprits) or "nobody"
         yield "the block alleges", f"{culprits} signed {OFFENCES[body.misconduct]}"

@@ -17,7 +17,7 @@ from ..charts.chart import Band
 from .annotations import NO_ANNOTATIONS, UNAUDITED_SIGN, Annotations, OpenSlot
 from .blocks import POISONED, BlockLook, block_anchor
 from .branches import Branch, ChainTree
-from .votes import LEFT_OUT, VOTES_LEGEND, draw_votes, label_left_out
+from .votes import LEFT_OUT, NO_UPDATE, VOTES_LEGEND, draw_votes, label_left_out
 
 COLUMNS_MAX: Final = 24
 """The most heights in the picture."""
@@ -61,6 +61,10 @@ def draw_chain(tree: ChainTree, annotations: Annotations = NO_ANNOTATIONS) -> Ma
         legend[LEFT_OUT.capitalize()] = (
             "The hospital's own update is not in the model, for example because it was filtered "
             "out, refused or late. This also happens to honest hospitals."
+        )
+    if any(f">{NO_UPDATE}</mark>" in table for table in votes):
+        legend[NO_UPDATE.capitalize()] = (
+            "The block has no update by this hospital, which may not have been asked to train."
         )
     if open_slot is not None and open_slot.states:
         legend[f"Last column{UNAUDITED_SIGN}"] = (

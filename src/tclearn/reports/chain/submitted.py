@@ -1,12 +1,28 @@
 """Describes how a block's model was built from the submitted updates."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from pathlib import Path
 
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.rule_notes import find_update_weights
+from tclearn.ledger.storage.blobs import BlobStore
 
 
-def describe_submitted(candidate: ModelCandidate) -> Iterator[tuple[str, str]]:
+def find_dropped(candidate: ModelCandidate, run: Path) -> list[str] | None:
+    """The authors whose updates got no weight; None unless a readable model file has weights."""
+    weights = find_update_weights(BlobStore(run / BLOBS_FOLDER).get, candidate)
+    dropped = (author for author, weight in weights.items() if not weight)
+    return sorted(dropped, key=natural_sort_key) if weights else None
+
+
+def describe_submitted(
+    candidate: ModelCandidate, dropped: Sequence[str] | None
+) -> Iterator[tuple[str, str]]:
     """Yield labelled facts on the reference update, the ranking, the scores and the invitation."""
+    if dropped:
+        yield "dropped", f"{', '.join(dropped)} (no weight in the aggregation)"
     if (step := candidate.guide) is not None:
         norm = step.guide_length_ppm / 1e6
         factor = step.factor_ppm / 1e6
@@ -25,6 +41,11 @@ def describe_submitted(candidate: ModelCandidate) -> Iterator[tuple[str, str]]:
         yield "refused", ", ".join(candidate.refused)
     if candidate.sheets:
         yield "scored by", ", ".join(sheet.scorer for sheet in candidate.sheets)
+    authors = [entry.author for entry in candidate.entries]
+    for sheet in candidate.sheets:
+        scores = sorted(zip(authors, sheet.scores, strict=False), key=lambda pair: -pair[1])
+        listed = ", ".join(f"{author} ({score:.6g})" for author, score in scores)
+        yield "scores", f"as claimed by {sheet.scorer}, best first: {listed}"
     if candidate.invited.trainers:
         yield "invites", f"to train: {', '.join(candidate.invited.trainers)}"
     if candidate.invited.scorers:

@@ -32,6 +32,7 @@ VOTES_LEGEND: Final = (
     "and a dot that only other hospitals were drawn to vote."
 )
 LEFT_OUT: Final = "left out"
+NO_UPDATE: Final = "no update"
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +45,7 @@ class _Cell:
     title: str | None = field(default=None, compare=False)
     """The verdict in words, with its scores."""
     badge: str = ""
-    """The label below the signs, if the hospital's update was left out."""
+    """The label below the signs, if the hospital's update was left out or it has none."""
 
 
 class _Row(NamedTuple):
@@ -83,6 +84,10 @@ def draw_votes(
                 for name in voters.difference(committees[height]):
                     badge = column.get(name, _Cell()).badge
                     column[name] = _Cell(_UNSEATED, None, "not in this block's committee", badge)
+        for column, block in zip(columns, blocks, strict=True):
+            for name in _find_idle(block, voters):
+                cell = column.get(name, _Cell())
+                column[name] = replace(cell, badge=cell.badge or NO_UPDATE)
         rows = {
             name: _Row(
                 tuple(column.get(name, _Cell()) for column in columns),
@@ -105,6 +110,14 @@ def label_left_out(block: Block | None, annotations: Annotations) -> dict[str, s
     if isinstance(block.core.body, ModelCandidate):
         labels |= {entry.author: LEFT_OUT for entry in block.core.body.left_out}
     return labels
+
+
+def _find_idle(block: Block | None, hospitals: set[str]) -> set[str]:
+    """The hospitals without an update in a block; none if only its proposer has trained."""
+    if block is None or not isinstance(block.core.body, ModelCandidate):
+        return set()
+    authors = {entry.author for entry in block.core.body.entries}
+    return set() if authors == {block.core.proposer} else hospitals - authors
 
 
 def _list_founders(branch: Branch) -> Sequence[str]:
@@ -177,7 +190,9 @@ def _draw_row(names: Sequence[str], row: _Row) -> Markup:
         tag(
             "td",
             cell.signs,
-            tag("mark", cell.badge) if cell.badge else None,
+            tag("mark", cell.badge, class_=cell.badge == NO_UPDATE and "idle")
+            if cell.badge
+            else None,
             class_=cell.look,
             title=cell.title if is_single else None,
         )

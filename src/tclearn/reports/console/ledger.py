@@ -47,7 +47,7 @@ from tclearn.simulation.runs.reading.history import (
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 from ..chain.blocks import name_rounds
-from ..chain.submitted import describe_submitted
+from ..chain.submitted import describe_submitted, find_dropped
 from .chain_state import describe_time
 from .genesis import describe_genesis, list_hospitals
 from .recalls import describe_evidence
@@ -112,6 +112,9 @@ def block_output(replica: Path, height: int, run: Path) -> Output:
         "absent": absent,
     }
     data |= {"voters": voters} if voters else {}
+    body = entry.block.core.body
+    if isinstance(body, ModelCandidate) and (dropped := find_dropped(body, run)) is not None:
+        data["dropped"] = dropped
     return Output(_block(entry, voters, absent, run), data)
 
 
@@ -266,7 +269,7 @@ def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
         yield "G claimed", percent(body.global_score)
         updates = (f"{update.author} ({update.sample_count} patients)" for update in body.updates)
         yield "updates", ", ".join(updates)
-        yield from describe_submitted(body)
+        yield from describe_submitted(body, find_dropped(body, run))
         yield from _data_facts(body)
     elif body is not None:
         yield "candidate", candidate_digest(body).hex()

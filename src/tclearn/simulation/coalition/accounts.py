@@ -169,6 +169,8 @@ class HospitalAccount:
     did not count them."""
     hid: int = 0
     """The number of others' updates that the hospital has hidden as a malicious leader."""
+    false_scores: tuple[int, ...] = ()
+    """The rounds in which the hospital signed other scores of updates than it had measured."""
     height: int
     """The height of the hospital's replica."""
     byzantine: bool

@@ -434,7 +434,7 @@ class InvariantChecker:
                 if self._weights_of(body).get(entry.author) == 0:
                     continue  # a rule has dropped it
                 reason = (
-                    f"{instance} recorded at height {block.core.height} an accepted model with the "
+                    f"the accepted model at height {block.core.height} was built with the "
                     f"poisoned update of {entry.author}"
                 )
                 self._violate(Invariant.CONTAINMENT, reason, time_us)
