@@ -37,7 +37,7 @@ sweep:
   speed:
     equal: {faults: []}
     slow: {faults: [{kind: slow, hospital: 4, factor: 1000}]}
-question: {kind: mean, of: METRIC}
+question: {QUESTION}
 replications: 2
 """
 ELECTED = """
@@ -74,9 +74,16 @@ def write_page(page, folder):
     return folder / "page.html"
 
 
-@pytest.mark.parametrize("metric", ["test_score", "[simulated_us, rejected]"])
-def test_a_study_of_speeds_shows_the_slowdown_and_no_attack(browser, tmp_path, metric):
-    (tmp_path / "speeds.yaml").write_text(SPEEDS.replace("METRIC", metric), "utf-8")
+@pytest.mark.parametrize(
+    "question",
+    [
+        "kind: mean, of: test_score",
+        "kind: mean, of: [simulated_us, rejected]",
+        "kind: quantile, of: simulated_us",
+    ],
+)
+def test_a_study_of_speeds_shows_the_slowdown_and_no_attack(browser, tmp_path, question):
+    (tmp_path / "speeds.yaml").write_text(SPEEDS.replace("QUESTION", question), "utf-8")
     study = tclearn.study(tmp_path / "speeds.yaml", tmp_path / "out", workers=1)
     ends_s = [cell.curve["seconds"][-1] for cell in study.facts.cells]
     assert max(ends_s) > 2 * min(ends_s)
@@ -85,7 +92,7 @@ def test_a_study_of_speeds_shows_the_slowdown_and_no_attack(browser, tmp_path, m
         header = found.page.locator("header")
         expect(header).not_to_contain_text("attack")
         expect(header).not_to_contain_text("_us, in ms")
-        if metric == "test_score":
+        if question.endswith("test_score"):
             expect(header).to_contain_text(re.compile(r"s with 'equal' and [\d.]+ s with 'slow'"))
         charts = found.page.locator("figure", has_text="Score against simulated time").all()
         axes = [chart.locator(".role-axis", has_text="simulated time") for chart in charts]

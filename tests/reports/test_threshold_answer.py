@@ -267,6 +267,8 @@ def test_only_a_serious_harm_changes_the_headline_and_the_colour(fields, clause,
     scores = scores_losing(1, 2, 9, aimed=(replace(BACKDOOR, **fields),))
     table, headline, lines = plain(tolerance_parts(store_result(tmp_path, scores))).split("\n\n")
     assert [row[0] for row in table.splitlines() if ", but " in row] == ["2"] * bool(clause)
+    heading, *_, caption = table.splitlines()
+    assert ("margin" in heading, "margin is" in caption) == (False, True)
     assert " ".join(headline.split()).partition(", but ")[2] == clause
     assert words in " ".join(lines.split())
     page = tolerance_page(tmp_path)

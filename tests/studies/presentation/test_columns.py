@@ -47,7 +47,7 @@ def test_each_column_has_the_numbers_of_a_study_that_asks_only_for_it(tmp_path, 
     assert study_page(listed).picture == tables[0]
     for table in tables:
         assert [heading.partition(",")[0] for heading in table.columns[1:]] == [
-            "latency_us",
+            "latency",
             "messages",
             "agreement",
         ]

@@ -270,8 +270,9 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
     if rows and CURVE in rows[0]:
         optional["metric"] = rows[0].get(METRIC)
 
-    # Further estimates that only a mean has.
-    if cell.question.kind == "mean" and rows and CURVE in rows[0]:
+    # Further estimates. Any question about a number gets the curves against time.
+    is_timed = cell.question.kind in ("quantile", "difference") and rows and TIME_CURVE in rows[0]
+    if is_timed or (cell.question.kind == "mean" and rows and CURVE in rows[0]):
         optional["curve"] = _estimate_curve(cell, rows)
     if cell.question.kind == "mean" and cell.question.against:
         optional["difference"] = summarise_difference(cell, rows, others)
