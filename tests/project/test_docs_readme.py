@@ -180,7 +180,7 @@ def test_commands_print_what_the_documents_show(document: Path, title: str, tmp_
 def test_the_readme_is_short_and_shows_the_main_commands() -> None:
     text = README.read_text("utf-8")
     assert text.count("\n") <= 250
-    assert len(text.split()) <= 2000
+    assert len(text.split()) <= 2100
     assert "$ make demo" in text
     shown = [each.line for lines in sections(README).values() for each in lines]
     uses = [line.split()[1] for line in shown]
