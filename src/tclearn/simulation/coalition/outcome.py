@@ -79,6 +79,10 @@ class RoundRow:
     """The hospital for which this block proposes a new key in place of a leaked one."""
     global_dice: int | None = field(default=None, compare=False)
     """The candidate's Dice on G in millionths, if hospitals vote on masks by another score."""
+    scorers: tuple[NodeId, ...] = ()
+    """The hospitals whose score sheets the candidate lists."""
+    committee: tuple[NodeId, ...] = ()
+    """The voters that were drawn for the block; empty if all hospitals vote."""
 
     @property
     def is_empty(self) -> bool:
