@@ -72,6 +72,8 @@ def test_quorums_lists_the_chances_and_the_smallest_safe_committee():
     assert any(CAVEAT in remark for remark in answer["remarks"])
 
     text = unwrapped(tclearn("quorums", "large.yaml", "--html", "page.html").stdout)
+    assert "100 % (21.5 %)" not in text  # a float rounds this run's chance to 1
+    assert "> 99.9 % (21.5 %)" in text
     for shown in text, Path("page.html").read_text("utf-8"):
         assert all(words in shown for words in ("17 of 25", CAVEAT))
     assert api.quorums("large.yaml").capture.chances[10].halt.run == ten["halt"]["run"]

@@ -10,7 +10,12 @@ _SHARES: Final = (5, 10, 15, 20, 25, 33, 50)
 """The shares of attackers that the table lists, in percent; JSON has every number."""
 
 
-def format_chance(chance: float) -> str:
+def format_run_chance(chance: Chance) -> str:
+    """Format the chance of a run, which is certain only if that of a block is."""
+    return _format_chance(chance.run if chance.block == 1 else min(chance.run, 0.9999))
+
+
+def _format_chance(chance: float) -> str:
     """Format a probability, without rounding it to an impossible or a certain event."""
     if 0 < chance < 0.001:
         return "< 0.1 %"
@@ -51,4 +56,4 @@ def explain_capture(lottery: Lottery) -> str:
 
 
 def _format_both(chance: Chance) -> str:
-    return f"{format_chance(chance.run)} ({format_chance(chance.block)})"
+    return f"{format_run_chance(chance)} ({_format_chance(chance.block)})"
