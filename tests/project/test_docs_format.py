@@ -131,7 +131,7 @@ class Reader:
         assert outer.keys() == {"core", "seal"}
         core = decoded(outer["core"])
         core_hash = hashlib.sha256(b"tclearn/core/v1\0" + outer["core"]).digest()
-        assert core["version"] == 11
+        assert core["version"] == 12
         if self.genesis is None:
             self.found(core, core_hash, outer["seal"]["launch"])
             self._check_possessions(outer["seal"])

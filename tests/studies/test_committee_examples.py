@@ -185,7 +185,7 @@ def test_the_committee_of_bflc_votes_only_if_an_argument_asks_for_it(votes, tmp_
 def test_fedbuff_without_concurrency_is_the_mean():
     scenario, file = load("fedbuff", {"concurrency": 2}, is_scored=False)
     coalition, outcome, row = run_replication(scenario, "learning", measure=file)
-    plain = parse(f"{SCENARIO}combination: {{rules: [mean], declared_faulty: 0}}", "mean.yaml")
+    plain = parse(f"{SCENARIO}combination: {{rules: [mean], declared_faulty: 1}}", "mean.yaml")
     plain_model = run_replication(plain, "learning").outcome.model
     expected = from_bytes(found_coalition(plain).plan.model, plain_model)
     torch.testing.assert_close(from_bytes(coalition.plan.model, outcome.model), expected)

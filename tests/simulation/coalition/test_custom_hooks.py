@@ -169,9 +169,14 @@ def test_the_fedavgm_of_the_guide_without_momentum_is_fedavg(scenario, tmp_path)
     write_files(ROOT / "docs" / "extending.md", tmp_path)
     keys = {"data": SKEWED, "validation": "none"}
     rule = {"rules": ["fedavgm.py"], "declared_faulty": 0, "arguments": {"beta": 0}}
-    plain, weighted, equal = (
+    plain, weighted, mean, equal = (
         scenario("", **keys, combination=combination)
-        for combination in ("none", rule, {"rules": ["mean"]})
+        for combination in (
+            "none",
+            rule,
+            {"rules": ["mean"]},
+            {"rules": ["mean"], "declared_faulty": 1},
+        )
     )
 
     def flatten(each):
@@ -179,10 +184,12 @@ def test_the_fedavgm_of_the_guide_without_momentum_is_fedavg(scenario, tmp_path)
         return torch.cat([tensors[name].flatten() for name in sorted(load(learned(plain).model))])
 
     assert torch.allclose(flatten(weighted), flatten(plain), atol=1e-6)
+    assert torch.equal(flatten(mean), flatten(plain))
     assert not torch.allclose(flatten(equal), flatten(plain), atol=1e-3)
     cohort = bootstrap(plain).cohort
     assert describe_equal_weights(equal, cohort)
     assert not describe_equal_weights(weighted, cohort)
+    assert not describe_equal_weights(mean, cohort)
 
 
 def test_no_warning_of_equal_weights_depends_on_how_a_rule_is_written(scenario):

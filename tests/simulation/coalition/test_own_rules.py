@@ -76,7 +76,8 @@ def test_a_wrong_signature_is_refused_before_the_run(prepare, code, named):
     ],
 )
 def test_the_forms_of_release_0_8_run_unchanged(prepare, code):
-    found, expected = weights_after(*prepare(code)), weights_after(*prepare(rules=["mean"]))
+    found = weights_after(*prepare(code))
+    expected = weights_after(*prepare(rules=["bucketing", "mean"], arguments={"size": 1}))
     assert torch.allclose(found, expected, atol=1e-6)
 
 

@@ -107,7 +107,6 @@ def test_hospitals_that_name_one_file_collude() -> None:
 
 WRONG_RULES = {
     "return updates": "expected 2 numbers from combine, found Tensor of shape [4, 2]",
-    "return updates[0] / 0": "expected finite numbers from combine, found 2 of 2 infinite",
     "return torch.randn(2)": "expected the same result in every hospital from combine, found one",
     "return 'mean'": "expected 2 numbers from combine, found 'mean'",
 }

@@ -29,7 +29,9 @@ class DecidingNotes:
     """Collects the cells in which such a setting dominated at least half of the runs."""
 
     def __init__(self) -> None:
-        self._cell_ids: dict[Deciding, set[str]] = {finding: set() for finding in Deciding}
+        self._cell_ids: dict[Deciding, set[str]] = {finding: set() for finding in _WORDS}
+        self._not_finite_ids: dict[str, set[str]] = {}
+        """The cells in which a custom rule lost any round, by the sentence that names the rule."""
         self._lost_ids: set[str] = set()
         """The cells that lost most of their rounds, unless rejections explain that."""
 
@@ -42,6 +44,12 @@ class DecidingNotes:
             count = sum(finding in row.get(DECIDING, ()) for row in rows)
             if is_affected and count and 2 * count >= len(rows):
                 cell_ids.add(cell.id)
+        section = cell.task.scenario.combination
+        if section is not None and any(
+            Deciding.NOT_FINITE in row.get(DECIDING, ()) for row in rows
+        ):
+            words = f"the rule {section.name_custom_rules()} lost rounds to NaN or infinity"
+            self._not_finite_ids.setdefault(words, set()).add(cell.id)
         is_explained = cell.id in self._cell_ids[Deciding.REJECTIONS]
         shares = [row["accepted_rate"] for row in rows if row.get("accepted_rate") is not None]
         if cell.task.fidelity != "protocol" and not is_explained and 2 * sum(shares) < len(shares):
@@ -51,6 +59,7 @@ class DecidingNotes:
         """Yield a sentence for each finding, with the cells that it concerns."""
         points = [cell.axes for cell in results.cells]
         findings = {_WORDS[finding]: cell_ids for finding, cell_ids in self._cell_ids.items()}
+        findings |= self._not_finite_ids
         for words, cell_ids in {**findings, "most rounds were lost": self._lost_ids}.items():
             if concerned := [cell.axes for cell in results.cells if cell.id in cell_ids]:
                 place = name_ties(concerned, points, results.unit)

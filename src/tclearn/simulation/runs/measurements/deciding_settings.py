@@ -14,6 +14,7 @@ from tclearn.fl.aggregation.tolerance import uses_faulty
 from tclearn.fl.data import Cohort
 from tclearn.fl.data.partition import SAMPLES_MIN
 from tclearn.fl.privacy.dp import number_patients
+from tclearn.fl.validation.validate import Reason
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.data_blocks import disclosed_row_count
 
@@ -42,6 +43,7 @@ def describe_deciding_settings(
         Deciding.POISONERS: _describe_poisoners(scenario, outcome),
         Deciding.WEIGHTS: describe_equal_weights(scenario, cohort),
         Deciding.TOP_UP: _describe_top_up(scenario, cohort),
+        Deciding.NOT_FINITE: _describe_not_finite(scenario, outcome),
     }
     return {finding: message for finding, message in messages.items() if message}
 
@@ -77,6 +79,21 @@ def describe_equal_weights(scenario: Scenario, cohort: Cohort) -> str:
     return f"'{scenario.equalising_section}' gives equal weights to hospitals of {rows}"
 
 
+def _describe_not_finite(scenario: Scenario, outcome: Outcome) -> str:
+    """Say how many rounds a custom rule lost by a result that is not finite."""
+    if scenario.combination is None or not (count := _count_not_finite(scenario, outcome)):
+        return ""
+    rules = scenario.combination.name_custom_rules()
+    return f"the rule {rules} returned NaN or infinity, which lost {plural(count, 'round')}"
+
+
+def _count_not_finite(scenario: Scenario, outcome: Outcome) -> int:
+    if scenario.combination is None or not any(map(is_plugin, scenario.combination.rules)):
+        return 0
+    rejected = filter(is_voted_down, outcome.rounds)
+    return sum(Reason.NOT_FINITE in row.reject_reasons for row in rejected)
+
+
 def _describe_top_up(scenario: Scenario, cohort: Cohort) -> str:
     """Say if `dirichlet` left many hospitals at the minimum size, to which it fills them up."""
     if scenario.data.partition != "dirichlet" or scenario.keeps_blocks:
@@ -98,4 +115,5 @@ def _rejects_most_models(scenario: Scenario, outcome: Outcome) -> bool:
     """Whether the checks of `validation` rejected most candidates, whether poisoned or not."""
     if not scenario.validation.checks or any(fault.byzantine for fault in scenario.faults):
         return False  # malformed models and lying voters cause rejections with any setting
-    return 2 * sum(map(is_voted_down, outcome.rounds)) > count_candidates(outcome)
+    count = sum(map(is_voted_down, outcome.rounds)) - _count_not_finite(scenario, outcome)
+    return 2 * count > count_candidates(outcome)

@@ -17,3 +17,5 @@ class Deciding(StrEnum):
     """The checks of `validation` reject most models."""
     TOP_UP = "top-up"
     """Many hospitals of a `dirichlet` partition were filled up with patients of other hospitals."""
+    NOT_FINITE = "not-finite"
+    """A custom rule returns NaN or infinity, which loses the round."""
