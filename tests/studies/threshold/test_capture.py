@@ -4,9 +4,11 @@ import pytest
 
 from tclearn.config.errors import ScenarioError
 from tclearn.loading.scenario import parse
-from tclearn.reports.threshold.model import group_attackers
+from tclearn.reports.threshold.model import describe_mechanism, group_attackers
 from tclearn.studies.execution.replication import run_replication
+from tclearn.studies.measures.rows import CUSTOM_CURVES
 from tclearn.studies.threshold.attacks import SLEEPER, AttackPlan, Role
+from tclearn.studies.threshold.break_scenarios import design_attacked_run
 from tclearn.studies.threshold.declared_attacks import list_declared_roles
 from tclearn.studies.threshold.drops import measure_drop
 from tclearn.studies.threshold.scoring import list_drops
@@ -78,15 +80,15 @@ def test_a_sleeper_does_not_push_each_weight(scenario):
 
 def test_the_quick_search_finds_sleepers_where_lying_sign_flips_fail(scenario, monkeypatch):
     keep_attacks(monkeypatch, "sign-flip x20", "just-kept", SLEEPER)
-    monkeypatch.setattr(WorstAttackSearch, "_list_by_harm", lambda *_: TEAM)
     scorer = scorer_for(scenario())
     search = WorstAttackSearch(scorer, 1)
     choice = search.choose_quickly(2)
     drop = measure_drop(scorer, choice, 2)
-    assert (group_attackers(drop), drop.value > 0.5) == ({SLEEPER: list(TEAM)}, True)
+    assert (group_attackers(drop).keys(), drop.value > 0.5) == ({SLEEPER}, True)
+    assert drop.mechanism.captured_scorers == 4
     assert not any("file" in fault for fault in drop.faults)
 
-    flips = AttackPlan.with_same_role(Role("sign-flip x20", lies=True), TEAM)
+    flips = AttackPlan.with_same_role(Role("sign-flip x20", lies=True), drop.hospitals)
     assert max(list_drops(scorer.honest(range(2)), *scorer.attacked([flips], range(2)))) < 0.1
     # The collapse has spared the slow attack, which therefore does not count as tried.
     assert "just-kept" not in {plan.name for plan in search.tried}
@@ -103,6 +105,65 @@ def test_the_quick_search_finds_a_leader_who_hides_updates(scenario, monkeypatch
     assert drop.hospitals == scorer.find_leaders()[-1:]
     shown = AttackPlan.with_same_role(Role("sign-flip x20"), drop.hospitals)
     assert measure_drop(scorer, AttackChoice(shown, shown, 1), 2).value < 0.03 < drop.value
+
+
+@pytest.mark.parametrize(("team", "rounds"), [(TEAM, 4), (("hospital-3", "hospital-4"), 0)])
+def test_the_answer_counts_the_rounds_with_a_captured_committee(scenario, team, rounds):
+    plan = AttackPlan.with_same_role(Role(SLEEPER, lies=True), team)
+    drop = measure_drop(scorer_for(scenario()), AttackChoice(plan, plan, 1), 2)
+    assert (drop.mechanism.captured_scorers, drop.mechanism.blocking_voters) == (rounds, 0)
+    assert any("seats" in line for line in describe_mechanism(drop)) == bool(rounds)
+
+
+@pytest.mark.parametrize("size", [1, 2, 3])
+def test_the_answer_counts_the_seats_among_the_elected_voters(scenario, size):
+    rule = f"""{SCORE}
+def combine(updates, faulty, round):
+    round.invite(voters=sorted(round.hospitals)[:4])
+    return updates.mean(0)
+
+def measure(round):
+    return {{"seats": len(set(round.voters) & set(round.all_attackers))}}
+"""
+    scorer = scorer_for(scenario("protocol.voters=4", rule=rule))
+    plan = AttackPlan.with_same_role(Role("zeros"), scorer.scenario.hospitals[:size])
+    mechanism = measure_drop(scorer, AttackChoice(plan, plan, 1), 1).mechanism
+
+    attacked = design_attacked_run(scorer, plan, 0, "a")
+    row = run_replication(attacked, "full", measure="rule.py").row
+    seats = list(row[CUSTOM_CURVES]["seats"].values())
+    assert seats[1:] == [size, size]
+    assert mechanism.blocking_voters == sum(count >= 2 for count in seats)
+    assert mechanism.captured_voters == sum(count >= 3 for count in seats)
+
+
+def test_two_liars_of_seven_win_the_committee_and_keep_it(scenario):
+    rule = f"""{SCORE}
+def combine(updates, faulty, round):
+    best = round.scores.quantile(0.5, dim=0).argsort(descending=True, stable=True)[:3]
+    round.invite(scorers=[round.authors[row] for row in best])
+    return updates[best].mean(0)
+"""
+    faults = SLEEPERS.replace("waits", "false_scores: true, waits")
+    outcome = run_replication(scenario(faults, "rounds=8", rule=rule), "learning").outcome
+    committees = [row.scorers for row in outcome.rounds if row.ends_round][1:]
+    is_held = [{*TEAM} <= {*committee} for committee in committees]
+    assert is_held == sorted(is_held)
+    assert is_held[-3:] == [True] * 3
+
+
+def test_measure_names_attackers_who_did_not_train_or_have_not_begun(scenario):
+    rule = f"""{ELECTS_FOR_LIFE}
+def measure(round):
+    assert round.all_attackers == ("hospital-2", "hospital-5")
+    return {{"now": len(round.attackers)}}
+"""
+    faults = (
+        "faults=[{kind: poison, hospital: 5, attack: zeros, from_round: 3}, "
+        "{kind: hide, hospital: 2}, {kind: silence, hospital: 7, from_round: 3}]"
+    )
+    row = run_replication(scenario(faults, rule=rule), "learning", measure="rule.py").row
+    assert list(row[CUSTOM_CURVES]["now"].values()) == [0, 0, 1]
 
 
 def test_a_screen_lasts_until_an_election_has_taken_effect(scenario):

@@ -151,7 +151,7 @@ def describe_attack(drop: ScoreDrop) -> str:
 
 
 def describe_mechanism(drop: ScoreDrop) -> Iterator[str]:
-    """Yield whether an attack blocked training or got poison accepted, if that was recorded."""
+    """Yield whether an attack blocked training or got poison accepted, and the seats it won."""
     if (mechanism := drop.mechanism) is None:
         return
     runs = plural(drop.seeds or 0, "run")
@@ -169,6 +169,14 @@ def describe_mechanism(drop: ScoreDrop) -> Iterator[str]:
         counts += "; poison that is left out can still shift a median, or displace honest data"
     words = _MECHANISMS[mechanism.kind].format(partly="partly " if mechanism.accepted else "")
     yield f"{words}: {counts}"
+
+    seats = {
+        "at least half of the scorers' seats": mechanism.captured_scorers,
+        "enough voters' seats to block a model": mechanism.blocking_voters,
+        "a quorum of the voters": mechanism.captured_voters,
+    }
+    if held := [f"{what} in {plural(count, 'round')}" for what, count in seats.items() if count]:
+        yield f"the attackers held {join_names(held)}, out of {mechanism.rounds}"
 
 
 def name_attackers(drop: ScoreDrop) -> str:

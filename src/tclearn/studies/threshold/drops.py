@@ -15,6 +15,7 @@ from ..estimation.margins import compare_drop
 from ..estimation.means import Rows, find_range
 from ..measures import RECALLS, SITE_PATIENTS
 from ..statistics import mean_interval
+from .attack_runs import CAPTURES
 from .result import GroupDrop, Mechanism, MechanismKind, ScoreDrop
 from .scoring import (
     CONFIDENCE,
@@ -105,6 +106,7 @@ def find_mechanism(honest_rows: Rows, attacked_rows: Rows, rounds_per_run: int) 
         accepted_poisoned=poisoned_count,
         accepted_without_attackers=usual_count,
         untrained_runs=accepted_by_run.count(0),
+        **{key: sum(row.get(key, 0) for row in attacked_rows) for key in CAPTURES},
     )
 
 

@@ -197,6 +197,13 @@ class Mechanism:
     """The rounds in which a model was accepted, in the runs of the same seeds without attackers."""
     untrained_runs: int
     """The runs that accepted no model, and so have the score of the initial one."""
+    captured_scorers: int | None = None
+    """The rounds in which attackers signed at least half of the score sheets. This and the next two
+    are None if they were not recorded."""
+    blocking_voters: int | None = None
+    """The rounds in which attackers held enough seats of a voting committee to block a model."""
+    captured_voters: int | None = None
+    """The rounds in which attackers held a whole quorum of a voting committee."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
