@@ -5,7 +5,7 @@ import json
 import numpy as np
 import pytest
 
-from tclearn.config.errors import DataMismatchError, ScenarioError
+from tclearn.config.errors import DataMismatchError
 from tclearn.config.user_code.plugins import PluginError
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -16,8 +16,11 @@ from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.attacks import joint_attack
 from tclearn.simulation.coalition.provisioning import make_batch_training
 from tclearn.simulation.runs.writing.running import run
+from tclearn.studies.execution.cell import build_scenario
 from tests.support.interruption import resume, run_with_copy
 from tests.support.own_code import allowed, written
+from tests.support.program import tclearn
+from tests.support.studies import planned
 
 pytestmark = pytest.mark.slow
 
@@ -126,9 +129,37 @@ def test_a_lie_of_the_wrong_length_is_refused(scenario):
         learned(scenario(poison(4), code=code))
 
 
-def test_lies_need_scoring_unless_the_file_also_attacks_training(scenario):
-    with pytest.raises(ScenarioError, match="scoring"):
-        scenario(poison(4, "sign-flip", false_scores=True), combination={})
+def test_false_scores_change_nothing_without_scoring(scenario):
+    lying = scenario(poison(4, "sign-flip", false_scores=True), combination={})
+    assert lying == scenario(poison(4, "sign-flip"), combination={})
+
+
+@pytest.mark.parametrize("methods", [["plain"], ["plain", "scored"]], ids=" ".join)
+def test_one_fault_serves_all_cells_and_is_noted_only_if_none_has_scoring(tmp_path, methods):
+    file = str(written(tmp_path, "rule.py", SCORE + WEIGHS))
+    settings = {"plain": {}, "scored": {"combination": {"scoring": file, "rules": [file]}}}
+    study = {
+        "study": "s",
+        "scenario": {"hospitals": 4, "rounds": 1, "training": {"scheme": "fedavg"}},
+        "sweep": {"method": {name: settings[name] for name in methods}},
+        "faulty": {"count": 1, "fault": {"attack": "sign-flip", "false_scores": True}},
+        "question": {"kind": "mean", "of": "test_score"},
+    }
+    with allowed():
+        plan = planned(json.dumps(study))
+    assert any("false_scores" in note for note in plan.notes) == (methods == ["plain"])
+    lies = [build_scenario(family.cell(1).task, 0).faults[0].lies for family in plan.families]
+    assert lies == [name == "scored" for name in methods]
+
+
+def test_a_run_notes_false_scores_without_scoring(tmp_path):
+    fault = "faults=[{kind: poison, hospital: 2, attack: zeros, false_scores: true}]"
+    done = tclearn("run", "fedavg", "--set", fault, "--set", "rounds=1", cwd=tmp_path)
+    assert done.returncode == 0
+    assert "false_scores has no effect" in done.stderr
+
+
+def test_a_custom_lie_needs_scoring_unless_the_file_also_attacks_training(scenario):
     with pytest.raises(DataMismatchError, match="scoring"):
         learned(scenario(poison(4), code=RANDOM_LIE, combination={}))
     both = learned(scenario(poison(4), code=FLIP + RANDOM_LIE, combination={}))
