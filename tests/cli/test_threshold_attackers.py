@@ -61,7 +61,7 @@ def test_only_that_number_attacks_even_if_it_breaks_the_ledger(team_sizes):
     assert Path("two", row["scenario_file"]).is_file()
 
     table, answer, _ = tclearn(*command, "--attackers", "2").stdout.split("\n\n")
-    assert [line.split()[0] for line in table.splitlines()[-2:]] == ["attackers", "2"]
+    assert [line.split()[0] for line in table.splitlines()[-3:-1]] == ["attackers", "2"]
     assert " ".join(answer.split()).endswith("not tolerate 2 attackers.")
     facts = TypeAdapter(ToleranceFacts).validate_json(Path("two/threshold.json").read_bytes())
     (cells,) = _chart_thresholds(facts).panels[0].groups["Model"].values()
