@@ -57,6 +57,7 @@ def draw(folder: Path) -> None:
     charts = {name: _thresholds(name, value) for name, value in STUDIES.items()}
     (charts["failure-curves"],) = unfold_charts(panel_parts(_read_results("failure-curves")))
     charts["committee"] = _chart_fork_rates()
+    charts["committee-capture"] = _chart_captures()
     charts |= {f"real-{each.key}": each for each in chart_votes(_read_results("real-votes"))}
     trust = load("federated-trust")
     charts["federated-trust"] = trust_chart(trust, trust, None, ())
@@ -135,6 +136,29 @@ def _chart_fork_rates() -> Chart:
         about="Points are measured, and dashed lines join the exact rates.",
         x=ChartAxis("share of attackers", 0.05, 0.35, percent=True),
         y=ChartAxis("share of runs that fork", 0.0, 0.4, percent=True),
+        lines=tuple(lines),
+    )
+
+
+def _chart_captures() -> Chart:
+    """The halts and forks of the study `committee-capture`, by the number of voters."""
+    kept = json.loads((FOLDER.parent / "results" / "committee-capture.json").read_bytes())
+    lines = []
+    for number, failure in enumerate(("halt", "fork")):
+        cells = [cell for cell in kept["cells"] if cell["axes"]["failure"] == failure]
+        sizes = tuple(cell["axes"]["protocol.voters"] for cell in cells)
+        measured, low, high, exact = (
+            tuple(cell["estimate"][key] for cell in cells)
+            for key in ("value", "low", "high", "theory")
+        )
+        lines.append(Line(failure, sizes, measured, series(number), "points", low=low, high=high))
+        lines.append(Line("", sizes, exact, series(number), "theory"))
+    return LineChart(
+        key="committee-capture",
+        title="Three attackers among twelve hospitals",
+        about="Points are measured, with 95 % intervals, and dashed lines join the exact rates.",
+        x=ChartAxis("voters", 3, 11, whole=True),
+        y=ChartAxis("share of runs that fail", 0.0, 1.0, percent=True),
         lines=tuple(lines),
     )
 

@@ -91,6 +91,11 @@ committee:
   rows: [liars]
   where: {hospitals: [7, 16, 31]}
   columns: hospitals
+committee-capture:
+  caption: Percent of runs that fail
+  title: voters
+  rows: [protocol.voters]
+  columns: failure
 real-trust-graphs:
   names: {alone: single nodes, by organisation: whole organisations}
   caption: Percent of runs that survive, by the probability of a fault

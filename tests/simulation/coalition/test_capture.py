@@ -11,6 +11,7 @@ from tclearn.osutil.library_call import library_call
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.engine.findings import Invariant, Status
 from tclearn.studies.execution.replication import run_replication, simulate_in_memory
+from tests.support.interruption import resume, run_with_copy, stop_at_height
 from tests.support.program import one_object, summary, tclearn
 
 pytestmark = pytest.mark.slow
@@ -204,3 +205,13 @@ def test_the_ledger_and_the_report_show_the_voters_and_call_no_other_hospital_ab
     page = (tmp_path / "report.html").read_text("utf-8")
     assert f"<dt>voters</dt><dd>{', '.join(stakes)}</dd>" in page
     assert page.count('s committee">\N{MIDDLE DOT}') == 6 * 4
+
+
+@pytest.mark.parametrize("height", [1, 3])
+def test_a_split_forks_the_same_block_after_a_stop_or_a_kill(height, tmp_path):
+    scenario = load(SPLIT, f"seed={find_seed(1, 1, 2)}")
+    whole = run_with_copy(scenario, tmp_path / "whole", tmp_path / "killed", height).facts
+    assert whole.captured[0].height == 3
+    for folder in tmp_path / "killed", stop_at_height(scenario, tmp_path / "stopped", height):
+        resumed = resume(folder).facts
+        assert (resumed.captured, resumed.replicas) == (whole.captured, whole.replicas)

@@ -26,7 +26,7 @@ ROWS_MAX: Final = 16
 _UNSCORED: Final = "\N{EN DASH}"
 _UNSEATED: Final = "\N{MIDDLE DOT}"
 VOTES_LEGEND: Final = (
-    "Each hospital checks a model on the shared validation set G (left mark) and on its local one, "
+    "Each voter checks a model on the shared validation set G (left mark) and on its local one, "
     f"L (right mark): ✓ accepts, ✕ rejects, {_UNSCORED} check skipped, ○ no proposal in time. "
     "A verdict that uses no score has one mark. A blank cell means that no verdict was recorded, "
     "and a dot that only other hospitals were drawn to vote."

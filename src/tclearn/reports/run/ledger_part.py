@@ -13,7 +13,7 @@ def ledger_section(run: Path, tree: ChainTree | None) -> PageSection:
     return PageSection(
         key="ledger",
         title="Ledger",
-        words="Select a block; the arrow keys move through the list. Each hospital validates a "
+        words="Select a block; the arrow keys move through the list. Each voter validates a "
         "model on the shared set G and on its local set L. The reason 'global-score' means that "
         "the score on G fell too far, and 'local-score' that the score on L did. To list the "
         "blocks of a replica:",
