@@ -17,6 +17,7 @@ from tclearn.ledger.wire import Purpose
 from tclearn.simulation.coalition.hospital import validation
 from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.messages import DecidedBlock, StatementMessage
+from tclearn.simulation.engine.payload import Work
 from tests.support.campaign import draw_seeds, tries
 from tests.support.committees import list_models
 from tests.support.engine import PROTOCOLS, faults, run, spoken
@@ -85,6 +86,14 @@ def test_only_the_committee_signs_and_everybody_records(tmp_path, monkeypatch, n
     assert not found.lines("catch-up")
     assert not found.lines("refuse")
     assert Purpose.CATCH_UP not in {row.stage for row in found.outcome.stages}
+
+
+def test_a_follower_spends_time_on_one_copy_of_a_block(tmp_path):
+    found = play(tmp_path, voters=7, rounds=1, proof={"norm_bound": 1})
+    (follower,) = set(NAMES) - {*list_committees(found)[0]}
+    checking = [row for row in found.outcome.stages if row.stage is Work.CHECK]
+    times_us = {row.instance: row.busy_us for row in checking}
+    assert times_us[follower] == min(times_us.values()) > 0
 
 
 def test_a_follower_whose_blocks_are_lost_asks_for_them(tmp_path):
