@@ -239,10 +239,8 @@ def test_recordings_of_a_random_outcome_score_at_chance_once_their_patients_are_
     values = rng.normal(size=(120, 300))[person] + 0.5 * rng.normal(size=(720, 300))
     frame = pd.DataFrame(values.round(3)).add_prefix("m")
     frame.assign(person=person, y=rng.permutation(120)[person] % 2).to_csv("t.csv", index=False)
-    assert (
-        score("t.csv", f"label: y, {EACH_ROW}, columns: {{drop: [person]}}, confirmed: person")
-        > 0.8
-    )
+    denied = f"label: y, {EACH_ROW}, columns: {{drop: [person]}}, confirmed: 'no-id:person'"
+    assert score("t.csv", denied) > 0.8
     assert score("t.csv", "label: y, patient: person") < 0.65
 
 

@@ -22,7 +22,7 @@ from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
 from tests.support.formats import FORMATS, save_table
 from tests.support.program import called
-from tests.support.roles import ROLES
+from tests.support.roles import ROLES, check_with_roles
 from tests.support.site_tables import CODED, ROWS, SPEC, model_of, patients, read, start
 
 pytestmark = pytest.mark.slow
@@ -264,7 +264,8 @@ def test_the_named_patients_are_needed_in_every_file():
 def test_a_copy_and_a_test_set_are_not_silently_taken_for_sites():
     for seed, name in ((1, "train.csv"), (2, "test.csv"), (1, "copy.dta")):
         save_table(patients(seed), name)
-    assert "the same rows" in start(["train.csv", "copy.dta"])[0]
+    assert check_with_roles(["train.csv", "copy.dta"]).stops
+    assert "the same rows" in start(["train.csv", "copy.dta"], "data.confirmed=identical-rows")[0]
     assert "hold it out" in start(["train.csv", "test.csv"])[0]
     assert not start(["copy.dta", "test.csv"])[0]
 

@@ -282,7 +282,7 @@ def test_a_real_999_does_not_make_a_value_of_another_code():
 
 def test_a_leak_that_is_the_only_feature_is_a_stop():
     save(marker=ILL)
-    assert list_stops() == ["identical-rows", "marker"]
+    assert list_stops() == ["marker"]
 
 
 @pytest.mark.parametrize("is_lower", [SOME, WEST], ids=["typed", "by site"])
@@ -354,7 +354,7 @@ def test_a_declaration_has_a_comment_and_is_undone_as_it_says():
     ],
 )
 def test_an_ambiguous_column_is_a_stop_until_it_is_confirmed(name, values):
-    save(**{"marker": Z.round(4), name: values})  # rows that repeat with one outcome would stop too
+    save(**{name: values})
     assert list_stops() == [name]
     assert generate(f"data.confirmed={name}").confirmed == (name,)
 

@@ -240,10 +240,9 @@ def test_copies_stop_in_a_table_of_coarse_columns(kind):
 
 
 def test_equal_rows_of_different_patients_run_after_one_confirmation_and_are_not_to_be_removed():
-    grades = np.clip(RNG.normal(3 * Y[:, None], 0.6, (400, 5)).round(), 0, 3)
+    grades = np.clip(np.random.default_rng(2).normal(2.5 * Y[:, None], 1, (400, 5)).round(), 0, 3)
     save(pd.DataFrame(grades).add_prefix("g").assign(outcome=Y, id=ROWS))
-    roles = ["data.patient=id", "data.confirmed=[g0, g1, g2, g3, g4]"]
-    (stop,) = check_with_roles("t.csv", roles).stops
+    (stop,) = check_with_roles("t.csv", ["data.patient=id"]).stops
     assert stop.startswith("identical-rows")
     assert "remove" not in stop
     assert "drop_duplicates" not in stop

@@ -91,7 +91,8 @@ def examine_data(
         on_features = [
             replace(entry, effect=STOP) if _is_leak_or_id(entry) else entry for entry in on_features
         ]
-    findings = [*dataset.findings, *repeats.find_copies(), *findings, *on_features]
+    copies = repeats.find_copies({entry.name for entry in on_features if entry.code == "leak"})
+    findings = [*dataset.findings, *copies, *findings, *on_features]
     findings = apply_confirmations(findings, confirmed, spec.real if spec else {})
     leaks = [entry for entry in findings if _is_leak_or_id(entry)]
     if is_array and len(dataset.feature_names) > _NARROW_COLUMNS_MAX and len(leaks) > 1:

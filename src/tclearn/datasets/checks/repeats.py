@@ -3,7 +3,7 @@
 Both show as groups of rows that each have one outcome, where chance would mix the outcomes.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from functools import cached_property
 from typing import Any, Final
 
@@ -113,8 +113,11 @@ class Repeats:
         z_scores = signs.sum(axis=0) / np.sqrt((signs**2).sum(axis=0).clip(min=1))
         return bool(z_scores[0] > _ALIKE_IN_ALL_Z_MIN or z_scores.max() > _ALIKE_IN_ONE_Z_MIN)
 
-    def find_copies(self) -> Iterator[Finding]:
-        """Yield a stop if more rows are identical than a split joins, and seldom mix outcomes."""
+    def find_copies(self, leaks: Set[str]) -> Iterator[Finding]:
+        """Yield a stop if more rows are identical than a split joins, and seldom mix outcomes.
+
+        The columns in `leaks` are left out of the second test, since they keep any outcomes apart.
+        """
         dataset, contents, outcomes = self._dataset, self._contents, self._outcomes
         if dataset.originals is not None:
             return  # copies of images always stay together
@@ -123,6 +126,9 @@ class Repeats:
             rows = _find_firsts(contents, outcomes, dataset.patients)
         sizes = np.bincount(_number(contents[rows], outcomes[rows]))
         share = sizes[sizes > 1].sum() / len(dataset)
+        if leaks:
+            is_leak = [name in leaks for name in dataset.feature_names]
+            contents = _number(hash_rows(np.where(is_leak, 0, dataset.measurements)))
         groups = _number(contents[rows])
         mixed_count = _count_mixed(groups, outcomes[rows])
         if share > REPEATS_MAX and mixed_count < _MIXED_COPIES_SHARE_MAX * self._expect_mixed(
