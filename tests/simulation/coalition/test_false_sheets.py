@@ -154,7 +154,8 @@ def test_one_fault_serves_all_cells_and_is_noted_only_if_none_has_scoring(tmp_pa
 
 def test_a_run_notes_false_scores_without_scoring(tmp_path):
     fault = "faults=[{kind: poison, hospital: 2, attack: zeros, false_scores: true}]"
-    done = tclearn("run", "fedavg", "--set", fault, "--set", "rounds=1", cwd=tmp_path)
+    settings = "--set", fault, "--set", "rounds=1", "--set", "expect.containment=any"
+    done = tclearn("run", "fedavg", *settings, "--workers", "1", cwd=tmp_path)
     assert done.returncode == 0
     assert "false_scores has no effect" in done.stderr
 

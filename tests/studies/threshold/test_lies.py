@@ -64,4 +64,4 @@ def test_a_declared_lie_is_dropped_for_a_defence_without_scores(scenario):
     unscored = scenario("")
     (varied,) = vary_lies([plan], unscored)
     assert fits(varied, unscored)
-    assert not fits(plan, unscored)
+    assert not any(role.lies for role in varied.roles)
