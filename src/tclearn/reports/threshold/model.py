@@ -161,6 +161,8 @@ def describe_mechanism(drop: ScoreDrop) -> Iterator[str]:
     counts += f" ({mechanism.accepted_without_attackers} without attackers)"
     if mechanism.accepted_poisoned:
         counts += f", {mechanism.accepted_poisoned} of them with a poisoned update"
+        if any(fault.get("waits") for fault in drop.faults):
+            counts += " or an honest one of a waiting attacker"
     if not mechanism.accepted:
         counts += ", so the score is that of the untrained model"
     elif mechanism.untrained_runs:
