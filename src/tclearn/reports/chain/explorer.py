@@ -142,7 +142,8 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
             yield "norm proofs", "none"
     if isinstance(body, ModelCandidate):
         yield "claimed score on G", percent(body.global_score)
-        yield from describe_submitted(body, tree.folder and find_dropped(body, tree.folder))
+        dropped = None if tree.folder is None else find_dropped(body, tree.folder)
+        yield from describe_submitted(body, dropped)
     elif isinstance(body, EvidenceNotice):
         culprits = ", ".join(body.culprits) or "nobody"
         yield "the block alleges", f"{culprits} signed {OFFENCES[body.misconduct]}"
