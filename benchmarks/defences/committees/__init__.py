@@ -1,0 +1,1 @@
+"""The quick search against designs with elected scorers or reputations."""
