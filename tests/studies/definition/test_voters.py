@@ -105,6 +105,20 @@ def test_a_threshold_targets_the_first_committee_of_each_seed():
     assert len(teams) > 1
 
 
+@pytest.mark.parametrize("settings", [(), ("faulty.placement=targeted",)])
+def test_a_threshold_of_forks_aims_its_split_at_the_first_committee(settings, tmp_path):
+    search = "question.kind=threshold", "faulty.count=[1, 2, 3]", "hospitals=12", "rounds=1"
+    study = planned(STUDY, *SPLIT, *search, *settings)
+    (threshold,) = run_study(study, tmp_path, engine=Here()).facts.thresholds
+    assert threshold.interval == threshold.theory_interval == [1, 2]
+    assert predict_cell(study.families[0].cell(2)) == 0
+
+
+def test_theory_breaks_agreement_as_soon_as_the_lot_can_seat_enough_attackers():
+    search = "question.kind=threshold", "faulty.count=all", "faulty.placement=last"
+    assert family_theory(planned(STUDY, *SPLIT, *search).families[0]).broken == 2
+
+
 @pytest.mark.parametrize("settings", [(), SPLIT])
 def test_attackers_who_must_get_seats_fail_every_run_as_theory_says(settings, tmp_path):
     study = planned(STUDY, *settings, "hospitals=6", "rounds=1", "faulty.count=[0, 4]")

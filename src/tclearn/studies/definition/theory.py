@@ -86,8 +86,9 @@ def family_theory(family: Family) -> ThresholdBracket | None:
     question = family.question
     counts = family.counts or ()
     rate = _predict_task(family.task, question)
+    level = 1 if question.breaks_once else question.level
     # Theory may break with fewer hospitals than the study has tried.
-    return None if rate is None else _locate(rate, question.level, 0, max(counts))
+    return None if rate is None else _locate(rate, level, 0, max(counts))
 
 
 def predict_cell(cell: Cell) -> float | None:
@@ -269,15 +270,15 @@ def _predict_capture(task: CellTask, of: str, lottery: Lottery) -> _Rate | None:
     faults = parse_roles(task.fault, scenario)
     is_fork = of == "agreement" and isinstance(faults[0], Split)
     is_halt = of == "termination" and all(map(is_down_throughout, faults))
-    is_aimed = is_halt and task.placement in ("targeted", "leaders") and task.chance is None
+    is_aimed = task.placement in ("targeted", "leaders") and task.chance is None
     if not (is_fork or is_halt) or (down_count and (is_fork or is_aimed or task.chance)):
         return None
 
     def survive(count: int) -> float:
-        if is_aimed:  # these hospitals are taken from the first committee
-            return 0.0 if count >= lottery.halting else 1.0
         capture = compute_capture(lottery, min(count + down_count, lottery.hospitals))
-        return 1 - (capture.fork if is_fork else capture.halt).run
+        failure = capture.fork if is_fork else capture.halt
+        # Aimed hospitals are taken from the first committee, so whatever can happen does.
+        return float(failure.block == 0) if is_aimed else 1 - failure.run
 
     if (chance := task.chance) is not None:
         return lambda _: survival(chance, scenario.hospitals, {}, lambda _: None, survive)
