@@ -219,6 +219,16 @@ def test_a_rule_reads_the_voters_of_its_round(tmp_path):
     assert (second, third) == (set(NAMES) - first, first)
 
 
+def test_a_rule_can_reelect_a_voter_that_may_no_longer_train(tmp_path):
+    liar = list_states(play(tmp_path / "honest", hospitals=4))[0].leader
+    lie = {"kind": "equivocate", "hospital": liar}
+    found = play_rule(tmp_path, inviting("round.voters"), hospitals=4, rounds=4, faults=[lie])
+    states = list_states(found, min(set(NAMES) - {liar}))
+    assert found.types[-2:] == ["accepted", "end"]
+    assert states[-2].convicted == {liar}
+    assert [stake.node for stake in states[-1].stakes] == NAMES[:4]
+
+
 @pytest.mark.parametrize("is_owned", [False, True])
 def test_a_forged_election_is_rejected_or_else_found_at_l4(tmp_path, is_owned):
     propose, forged = Slot.propose, Invitation(voters=tuple(Stake(name, 1) for name in NAMES[4:]))
