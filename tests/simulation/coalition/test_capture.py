@@ -143,6 +143,28 @@ def test_a_split_follows_an_election(tmp_path):
     assert outcome.captured[0].voters == tuple(elected)
 
 
+@pytest.mark.parametrize("has_election", [False, True])
+def test_a_check_beyond_the_trusted_ledger_says_that_it_assumed_the_voters(tmp_path, has_election):
+    elected = ["hospital-2", "hospital-3", "hospital-8", "hospital-9"]
+    seed = find_seed(None, None if has_election else 2)
+    settings = SPLIT, f"seed={seed}", *(elect(tmp_path, elected) if has_election else ())
+    options = [word for setting in settings for word in ("--set", setting)]
+    (tmp_path / "capture.yaml").write_text(SCENARIO, "utf-8")
+    tclearn("run", "capture.yaml", "--out", "run", "--allow-code", *options, cwd=tmp_path)
+    tclearn("audit", "run", "--evidence", "evidence", cwd=tmp_path)
+    replica = tmp_path / "run" / "ledger" / "hospital-2"
+    for height in 0, 2:
+        tclearn("ledger", "prove", replica, str(height), "--out", f"{height}.proof", cwd=tmp_path)
+    (evidence,) = (tmp_path / "evidence").glob("fork-*")
+
+    for check in ("evidence", evidence), ("ledger", "verify-proof", "2.proof", "2.record"):
+        whole = tclearn(*check, "--genesis", replica, "--json", cwd=tmp_path)
+        assert (whole.returncode, "election" in whole.stdout) == (0, False)
+        for form in (), ("--json",):
+            short = tclearn(*check, "--genesis", "0.record", *form, cwd=tmp_path)
+            assert (short.returncode, "election" in short.stdout) == (has_election, True)
+
+
 @pytest.mark.parametrize("fault", ["silence", "crash"])
 @pytest.mark.parametrize("counts", [(2,), (0, 1, 3)])
 def test_a_halt_names_the_committee_without_a_quorum(fault, counts):

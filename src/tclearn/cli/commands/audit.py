@@ -205,7 +205,9 @@ def evidence(
     Exit status: 0 proven, 1 not proven, 2 usage or I/O.
     """
     from tclearn.ledger.errors import Violation
+    from tclearn.ledger.evidence.files import slot_of
     from tclearn.ledger.evidence.reading import (
+        describe_assumed_voters,
         describe_assumption,
         read_evidence_file,
         read_genesis_file,
@@ -216,9 +218,11 @@ def evidence(
 
     genesis_block = read_genesis_file(genesis)
     trusted = read_trusted_chain(genesis)
+    caveat = ""
     try:
         claimed = read_evidence_file(file)
+        caveat = describe_assumed_voters(slot_of(claimed), trusted)
         conviction = check_evidence(claimed, genesis_block, trusted.memberships)
         return evidence_output(conviction, describe_assumption(claimed, trusted))
     except Violation as violation:
-        return evidence_output(violation)
+        return evidence_output(violation, caveat)

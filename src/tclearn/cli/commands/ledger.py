@@ -288,7 +288,7 @@ def verify_proof(
     """Verify an inclusion proof against an anchor or a trusted replica."""
     from tclearn.ledger.audit.inclusion import check_anchored_record, check_record
     from tclearn.ledger.errors import Violation
-    from tclearn.ledger.evidence.reading import read_trusted_chain
+    from tclearn.ledger.evidence.reading import describe_assumed_voters, read_trusted_chain
     from tclearn.ledger.format.note_fields import CheckpointError
     from tclearn.ledger.transparency.anchor import parse_anchor
     from tclearn.ledger.transparency.policy import default_policy, parse_policy
@@ -296,6 +296,8 @@ def verify_proof(
     from tclearn.osutil.files import parse_input, read_input, read_text_input
     from tclearn.reports.console.ledger import inclusion_output
 
+    trusted = None
+    caveat = ""
     if anchor is not None and genesis is None and policy is None:
         check = partial(check_anchored_record, anchor=parse_input(parse_anchor, anchor))
     elif genesis is not None and anchor is None:
@@ -306,7 +308,11 @@ def verify_proof(
         raise typer.BadParameter("give either --anchor, or --genesis and perhaps --policy")
     payload, encoded = read_input(record), read_text_input(proof)
     try:
-        return inclusion_output(check(payload, parse_proof(encoded)))
+        parsed = parse_proof(encoded)
+        if trusted is not None:
+            caveat = describe_assumed_voters(parsed.index, trusted)
+        return inclusion_output(check(payload, parsed), caveat)
     except (CheckpointError, Violation) as error:
-        data = {"verdict": "not proven", "reason": str(error)}
-        return Output([(bad("not proven"), f": {error}")], data, ExitStatus.FAILED)
+        reason = ". ".join(filter(None, (str(error), caveat)))
+        data = {"verdict": "not proven", "reason": reason}
+        return Output([(bad("not proven"), f": {reason}")], data, ExitStatus.FAILED)

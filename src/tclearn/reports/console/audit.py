@@ -198,8 +198,9 @@ def _anchor_json(anchor: Anchor, path: Path) -> dict[str, Any]:
 def evidence_output(outcome: Conviction | Violation, assumption: str = "") -> Output:
     """Show what an evidence file proves, and on which assumption, or why it proves nothing."""
     if isinstance(outcome, Violation):
-        parts: list[Part] = [str(outcome), "", unsure("not proven")]
-        return Output(parts, _evidence_json(outcome, str(outcome)), ExitStatus.FAILED)
+        explanation = ". ".join(filter(None, (str(outcome), assumption)))
+        parts: list[Part] = [explanation, "", unsure("not proven")]
+        return Output(parts, _evidence_json(outcome, explanation), ExitStatus.FAILED)
     explanation = ". ".join(filter(None, (outcome.explanation, assumption)))
     lines = [
         f"{outcome.code} in slot {outcome.slot}",

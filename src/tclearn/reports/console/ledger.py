@@ -366,8 +366,8 @@ def ratings_output(models: Iterable[RatedModel]) -> Output:
     return Output([table if rows else "this ledger contains no opinions"], data)
 
 
-def inclusion_output(proven: ProvenRecord) -> Output:
-    """Show what a valid inclusion proof establishes."""
+def inclusion_output(proven: ProvenRecord, assumption: str = "") -> Output:
+    """Show what a valid inclusion proof establishes, and on which assumption."""
     core = proven.block.core
     claim = (
         f": the {core.type} block at height {core.height}, hash {proven.core_hash.hex()}, is "
@@ -385,7 +385,7 @@ def inclusion_output(proven: ProvenRecord) -> Output:
             f"the cosignatures of that log at {size} blocks, and the {proven.signature_count} "
             "signatures of the block against the keys and quorum sets of that chain"
         )
-        not_checked = _NOT_CHECKED
+        not_checked = ". ".join(filter(None, (_NOT_CHECKED, assumption)))
 
     data = {
         "verdict": "proven",
