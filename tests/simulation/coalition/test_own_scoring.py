@@ -165,12 +165,15 @@ def test_only_the_invited_train_unless_a_defence_needs_more(
         assert not model.sheets
 
 
-def test_a_short_invitation_leaves_krum_the_updates_that_it_needs(scenario, tmp_path):
+@pytest.mark.parametrize(("faulty", "count"), [(1, 5), ("auto", 7)])
+def test_a_short_invitation_leaves_krum_the_updates_that_it_needs(
+    scenario, tmp_path, faulty, count
+):
     code = "def mix(updates, faulty, round):\n    round.invite(trainers='hospital-7')\n"
     rules = [str(tmp_path / "mine.py"), "krum"]
-    keys = {"combination": {"scoring": "none", "rules": rules, "declared_faulty": 1}}
+    keys = {"combination": {"scoring": "none", "rules": rules, "declared_faulty": faulty}}
     models = list_candidates(scenario(code + "    return updates", keys))
-    assert [len(model.entries) for model in models] == [7, 5]
+    assert [len(model.entries) for model in models] == [7, count]
 
 
 @pytest.mark.parametrize("names", ["['hospital-8']", "[1]", "updates[:, 0].argsort()"])
