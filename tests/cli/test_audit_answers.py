@@ -117,6 +117,14 @@ def test_an_audit_says_in_which_rounds_each_hospital_contributed():
     assert "initial" in initial
 
 
+def test_an_audit_names_the_contributors_whose_updates_were_all_dropped():
+    report = api.audit(ROOT / "tests/corpus/sound_ok")
+    rounds = {"kept": (1,), "banned": (1,), "absent": ()}
+    model = replace(report.model, rounds=rounds, weights={"kept": 1, "banned": 0, "absent": 0})
+    _, _, dropped = describe_model(replace(report, model=model))
+    assert [name for name in rounds if name in dropped] == ["banned"]
+
+
 def test_the_sentences_on_a_model_stay_short_for_many_hospitals_and_rounds():
     report = api.audit(ROOT / "tests/corpus/sound_ok")
     in_turn = {f"h{number}": (2 * number, 2 * number + 400) for number in range(1, 201)}

@@ -33,6 +33,9 @@ def describe_model(report: AuditReport) -> Iterator[str]:
     )
     too_many = f"{len(model.authors)} hospitals contributed; the full report has their rounds."
     yield too_many if len(groups) > _ITEMS_MAX else f"Contributors, with rounds: {listed}."
+    if dropped := [node for node, own in model.weights.items() if not own and model.rounds[node]]:
+        names = abbreviate_names(dropped, _ITEMS_MAX)
+        yield f"The aggregation rules report that they dropped every update of {names}."
 
 
 def name_model(model: ModelOrigin) -> str:

@@ -5,8 +5,12 @@ from collections.abc import Iterator
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import abbreviate_names, describe_sides, percent, plural
 from tclearn.formatting.parts import Table
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.genesis import Genesis
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary_parts.sizes import Dimensions
+
+from ..chain.branches import ChainTree
 
 _MODELS = {
     "logistic": "one linear layer",
@@ -26,7 +30,7 @@ _OPTIMISERS = {"sgd": "SGD", "adam": "Adam", "adamw": "AdamW"}
 _NAMES_MAX = 6
 
 
-def learning_table(run: RunResult) -> Table:
+def learning_table(run: RunResult, tree: ChainTree | None) -> Table:
     """Describe the task, data, model and training, with their sizes if the run recorded them."""
     scenario = run.scenario
     sizes = run.facts.dimensions
@@ -35,7 +39,7 @@ def learning_table(run: RunResult) -> Table:
         ("data", _describe_data(scenario, sizes)),
         ("rows", _describe_rows(scenario, sizes)),
         ("model", _describe_model(scenario, sizes)),
-        ("training", _describe_training(scenario)),
+        ("training", _describe_training(scenario, has_invitations=_has_invitations(tree))),
     )
     return Table(("", ""), rows, key="learning", title="Data and model")
 
@@ -87,11 +91,21 @@ def _describe_model(scenario: Scenario, sizes: Dimensions | None) -> str:
     return words if sizes is None else f"{words}; {sizes.parameter_count:,} parameters"
 
 
-def _describe_training(scenario: Scenario) -> str:
+def _has_invitations(tree: ChainTree | None) -> bool:
+    """Whether a rule invited trainers, in a ledger format that draws only the invited."""
+    match [stored.block.core.body for stored in tree.branches[0].blocks] if tree else []:
+        case [Genesis() as genesis, *rest] if genesis.format.draws_only_invited:
+            return any(isinstance(body, ModelCandidate) and body.invited.trainers for body in rest)
+    return False
+
+
+def _describe_training(scenario: Scenario, *, has_invitations: bool) -> str:
     training = scenario.training
     who = "the next hospital in sequence" if training.scheme == "sequential" else "every hospital"
     if training.is_sampled:
         who = f"a sample of {percent(training.fraction_ppm)} of the hospitals"
+    if has_invitations:
+        who += " (unless the rule has invited fewer)"
     if training.loop is not None:
         return f"in each round, {who} runs a custom training loop"
     length = plural(training.steps, "step") if training.steps else plural(training.epochs, "epoch")
