@@ -255,6 +255,21 @@ def test_copies_within_a_named_patient_stop_nothing():
     assert list_stops("source: t.csv, label: outcome, patient: id") == []
 
 
+def test_equal_rows_of_a_small_table_with_a_rare_outcome_are_no_copies():
+    for seed in range(8):
+        rng = np.random.default_rng(seed)
+        age, flags = rng.integers(40, 85, 150), rng.random((150, 4)) < 0.2
+        is_ill = rng.logistic(size=150) < (age - 62) / 12 + flags.sum(axis=1) - 4
+        save(pd.DataFrame(1 * flags).add_prefix("f").assign(age=age, outcome=1 * is_ill))
+        assert list_stops(TABLE) == []
+
+
+def test_a_few_copies_in_a_small_table_of_measurements_stop():
+    frame = table()[:60]
+    save(pd.concat([frame, frame[:10]]))
+    assert list_stops(TABLE) == [("other", "identical-rows")]
+
+
 @pytest.mark.parametrize("seed", range(12))
 def test_a_few_categories_repeat_rows_by_chance(seed):
     rng = np.random.default_rng(seed)
@@ -291,6 +306,15 @@ def test_ids_that_are_numbered_by_outcome_stop_until_the_question_itself_is_answ
     assert list_offers(keys) == ['data.confirmed=["no-id:k"]']
     assert list_stops(keys, *list_offers(keys)) == []
     assert check_with_roles("t.csv").stops  # the check drops it as a leak, and still asks
+
+
+def test_a_dropped_id_stops_if_the_table_is_too_small_to_show_a_resemblance():
+    who = np.repeat(np.arange(40), 2)
+    for seed in range(6):
+        rng = np.random.default_rng(seed)
+        values = 0.65 * rng.normal(size=(40, 10))[who] + rng.normal(size=(80, 10))
+        save(pd.DataFrame(values.round(2)).add_prefix("m").assign(k=who, outcome=who % 2))
+        assert list_stops(f"{TABLE}, columns: {{drop: [k]}}") == [("no-id", "k")]
 
 
 @pytest.mark.parametrize("leak", ["hba1c", "stay", "death", "discharge"])
@@ -353,9 +377,17 @@ def test_a_stop_for_a_leak_offers_the_drop_first():
     assert obstacle.index("data.columns.drop=") < obstacle.index("data.confirmed=")
 
 
-@pytest.mark.parametrize(("first", "scale"), [(10**17, 0), (10**17, 9), (10**27, 0)])
-def test_long_decimal_ids_keep_every_digit(first, scale):
-    ids = arrow.array([Decimal(first + int(who)) for who in WHO], arrow.decimal128(38, scale))
+@pytest.mark.parametrize(
+    ("first", "kind"),
+    [
+        (10**17, arrow.decimal64(18, 0)),
+        (10**17, arrow.decimal128(38, 0)),
+        (10**17, arrow.decimal128(38, 9)),
+        (10**27, arrow.decimal128(38, 0)),
+    ],
+)
+def test_long_decimal_ids_keep_every_digit(first, kind):
+    ids = arrow.array([Decimal(first + int(who)) for who in WHO], kind)
     parquet.write_table(arrow.table(table()).append_column("id", ids), "t.parquet")
     check = check_with_roles("t.parquet", ["data.patient=id"])
     assert check.stops == ()
@@ -390,6 +422,13 @@ def test_floating_point_ids_beyond_their_exact_range_cannot_be_confirmed(suffix,
             frame.to_excel("t.xlsx", index=False)
         assert list_stops(keys, f"data.confirmed=[{name}, 'unreadable:{name}']") == stops
         assert len(read_data(scenario(keys).data)) == 400  # a stored run still reads them
+
+
+@pytest.mark.parametrize("kind", [arrow.decimal32, arrow.decimal64, arrow.decimal256])
+def test_decimals_of_every_width_are_numbers(kind):
+    cells = arrow.array([Decimal("-1.25"), None], kind(5, 2))
+    parquet.write_table(arrow.table({"x": cells}), "t.parquet")
+    assert read_parquet(Path("t.parquet")).cells("x").to_pylist() == [-1.25, None]
 
 
 def test_a_large_code_for_an_unknown_id_is_no_rounded_id():

@@ -15,7 +15,7 @@ from tclearn.fl.data.findings import STOP, Finding
 from tclearn.fl.data.patient_groups import REPEATS_MAX, hash_rows
 
 _VALUES_MIN: Final = 10
-"""The fewest values of an id that would have several outcomes by chance."""
+"""The fewest groups that chance must mix before their single outcomes mean anything."""
 _MIXED_SHARE_MAX: Final = 0.1
 """Of an id's further values that chance would mix, the share that may have several outcomes."""
 _MIXED_COPIES_SHARE_MAX: Final = 1 / 3
@@ -23,6 +23,8 @@ _MIXED_COPIES_SHARE_MAX: Final = 1 / 3
 outcomes. It is large, because copies and coincidences may occur together."""
 _ROWS_PER_VALUE_MAX: Final = 20
 """A common value, such as the last day of a study, would otherwise decide the comparison alone."""
+_COMPARED_ROWS_MIN: Final = 80
+"""Fewer rows may hide a resemblance that raises a score by five points or more."""
 _COMPARED_ROWS_MAX: Final = 2000
 """It saves time, and lets a resemblance pass that is too faint to raise a score."""
 _ALIKE_IN_ALL_Z_MIN: Final = 2.5
@@ -84,7 +86,7 @@ class Repeats:
             yield Finding(name, _LIKE_AN_ID.format(place, name), STOP, code="no-id")
 
     def are_alike(self, column: Measurements) -> bool:
-        """Whether rows with one value resemble each other, so that dividing them inflates a score.
+        """Whether rows with one value may resemble each other, so that a split inflates a score.
 
         A sign test compares the distance to a row with the same value with that to a row of the
         same class with a slightly lower value. They are equal for a measurement, even one that the
@@ -104,6 +106,8 @@ class Repeats:
         anchors = np.flatnonzero(np.diff(groups) == 0) + 1
         lower = anchors - np.bincount(groups)[groups[anchors]]
         usable = np.flatnonzero((lower >= 0) & (labels[lower] == labels[anchors]))
+        if len(usable) < _COMPARED_ROWS_MIN:
+            return True
         usable = usable[:: 1 + len(usable) // _COMPARED_ROWS_MAX]
         anchor, same, other = (
             dataset.measurements[rows[places[usable]]] for places in (anchors, anchors - 1, lower)
@@ -130,12 +134,16 @@ class Repeats:
             is_leak = [name in leaks for name in dataset.feature_names]
             contents = _number(hash_rows(np.where(is_leak, 0, dataset.measurements)))
         groups = _number(contents[rows])
-        mixed_count = _count_mixed(groups, outcomes[rows])
-        if share > REPEATS_MAX and mixed_count < _MIXED_COPIES_SHARE_MAX * self._expect_mixed(
-            groups
-        ):
-            question = _COPIES if dataset.patients is None else _COPIES_WITH_IDS
-            yield Finding("identical-rows", f"{100 * share:.0f} % {question}", STOP)
+        needed = _count_mixed(groups, outcomes[rows]) / _MIXED_COPIES_SHARE_MAX
+        if share <= REPEATS_MAX or (expected := self._expect_mixed(groups)) <= needed:
+            return
+        if expected < _VALUES_MIN + needed:
+            # Few outcomes may agree by luck, so the rows must repeat more than shuffled columns do.
+            shuffled = np.random.default_rng(0).permuted(dataset.measurements[rows], axis=0)
+            if len(rows) - len(sizes) <= 2 * (len(rows) - len(np.unique(hash_rows(shuffled)))):
+                return
+        question = _COPIES if dataset.patients is None else _COPIES_WITH_IDS
+        yield Finding("identical-rows", f"{100 * share:.0f} % {question}", STOP)
 
     def _expect_mixed(self, groups: Labels) -> float:
         """Return how many groups would have several outcomes by chance."""

@@ -118,8 +118,8 @@ def _simplify_column(column: Column, semantics: Semantics) -> Column | None:
         column = column.dictionary_decode()
         kind = column.type
     if arrow.types.is_decimal(kind) and semantics.keeps_long_decimals:
-        is_long = (compute.max(compute.abs(column)).as_py() or 0) >= 2**53
-        if is_long and (whole := try_cast(column, arrow.decimal256(76, 0))) is not None:
+        whole = try_cast(column, arrow.decimal256(76, 0))  # narrow decimals have no `abs`
+        if whole is not None and (compute.max(compute.abs(whole)).as_py() or 0) >= 2**53:
             return normalise_column(whole.cast(arrow.string()))
     if arrow.types.is_decimal(kind) and semantics.reads_exact_decimals:
         column = column.cast(arrow.string())  # a direct cast makes 999.0000000000001 of 999
