@@ -12,6 +12,7 @@ import tclearn
 from tclearn.loading.scenario import load
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.reading.cohort import split_as_recorded
+from tclearn.simulation.runs.reading.models import recorded_model
 from tclearn.simulation.runs.stored.preprocessing_file import (
     read_preprocessing,
     write_preprocessing,
@@ -81,6 +82,7 @@ def test_the_card_has_the_offset_of_the_raw_weights(private, tmp_path, options):
     cut_off = json.loads(called(*export)[1])["cut_off"]
     offset = cut_off["risk_offset"]
     assert (offset == private.model().risk_offset) == (not options)
+    assert offset == private.model(*map(int, options[1:])).risk_offset
     assert logit(cut_off["probability"]) == pytest.approx(cut_off["log_odds"] + offset)
     replica = min((private.path / "ledger").iterdir())
     assert called("check-model", file, "--genesis", replica)[0] == 0
@@ -102,9 +104,26 @@ def test_an_audit_recomputes_the_offset(starter, private, tmp_path):
 def test_a_run_that_stored_no_offset_keeps_its_raw_predictions(private, tmp_path):
     copy = shutil.copytree(private.path, tmp_path / "run")
     genesis = private.reference.state.genesis
-    write_preprocessing(RunDirectory(copy), read_preprocessing(copy, genesis), genesis)
+    cut_offs = {recorded_model(private.reference).file: 0.0}
+    write_preprocessing(RunDirectory(copy), read_preprocessing(copy, genesis), genesis, cut_offs)
     raw = expit(compute_raw_log_odds(private, NEW[:20]))
     assert predict(tclearn.load_run(copy), NEW[:20]) == pytest.approx(raw, abs=1e-6)
+
+
+def test_a_run_without_its_stored_preprocessing_fits_the_offset_on_the_data(private):
+    copy = shutil.copytree(private.path, private.path.with_name("copy"))
+    (copy / "preprocessing.json").unlink()
+    assert tclearn.load_run(copy).model().risk_offset == private.model().risk_offset
+
+
+def test_the_validation_arrays_of_a_file_give_no_offset(tmp_path):
+    parts = {"train": KNOWN[:1200], "val": KNOWN[1200:1600], "test": KNOWN[1600:]}
+    arrays = {f"x_{name}": part.filter(like="lab") for name, part in parts.items()}
+    arrays |= {f"y_{name}": part.outcome for name, part in parts.items()}
+    np.savez(tmp_path / "t.npz", **arrays)
+    scenario = tmp_path / "s.yaml"
+    scenario.write_text("scenario: s\nhospitals: 2\nrounds: 1\ndata: {source: t.npz}", "utf-8")
+    assert run(scenario, tmp_path).model().risk_offset == 0
 
 
 def test_a_run_without_a_test_set_stores_its_offset(starter, tmp_path):

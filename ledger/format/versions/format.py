@@ -63,3 +63,5 @@ class Format:
     """Whether a rejected model, or a round lost before its collection, can make new keys due."""
     draws_only_invited: bool = True
     """Whether a short invitation of trainers shortens the draw; otherwise others fill it."""
+    offsets_risks: bool = True
+    """Whether a private model's predictions and test results correct its mean risk."""

@@ -37,4 +37,6 @@ def _upgrade_sheet(sheet: Any) -> list[Any]:
     raise schema_violation("an array of scorer, scores", sheet)
 
 
-FORMAT_11 = replace(FORMAT_12, number=11, as_now=_upgrade, draws_only_invited=False)
+FORMAT_11 = replace(
+    FORMAT_12, number=11, as_now=_upgrade, draws_only_invited=False, offsets_risks=False
+)

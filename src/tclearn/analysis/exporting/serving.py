@@ -1,6 +1,5 @@
 """Prepares the model of a run for use without this program."""
 
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,12 +10,10 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.schema.models import LogisticModel, MlpModel, ModuleModel
 from tclearn.config.user_code.permission import code_is_allowed
 from tclearn.config.user_code.plugins import load_plugin
-from tclearn.crypto.digest import sha256
 from tclearn.datasets.prediction.pipeline import PreprocessingModel
 from tclearn.fl.data.model_inputs import ModelInputs
 from tclearn.fl.data.rare_categories import describe_disclosure
-from tclearn.fl.errors import FlError, SpecError
-from tclearn.fl.evaluation.cut_off import CutOff, choose_cut_off, fit_risk_offset
+from tclearn.fl.errors import SpecError
 from tclearn.fl.models.model import ModelSpec, as_module
 from tclearn.fl.models.model_files import from_bytes, read_model_spec, to_bytes
 from tclearn.fl.models.onnx import to_onnx, try_graph
@@ -26,17 +23,13 @@ from tclearn.fl.tasks.regression import Regression
 from tclearn.fl.training.numerics import pin
 from tclearn.ledger.state import ChainState
 from tclearn.osutil.signals import write_stderr
-from tclearn.simulation.coalition.learning.architecture import build_architecture
-from tclearn.simulation.coalition.learning.setup.precision import is_portable
-from tclearn.simulation.runs.reading.cohort import split_as_recorded
 from tclearn.simulation.runs.reading.models import (
     RecordedModel,
     check_frozen,
     find_inputs,
+    read_or_choose_cut_off,
     rebuild_net,
 )
-from tclearn.simulation.runs.stored.preprocessing_file import read_cut_off, read_risk_offsets
-from tclearn.simulation.runs.stored.recorded import locate_run_data
 
 from .errors import ExportError
 
@@ -70,12 +63,7 @@ def find_cut_off(
     """
     if inputs is None or len(classes := inputs.description["classes"]) != 2:
         return None
-    stored = read_cut_off(run, chain.genesis, file)
-    offsets = read_risk_offsets(run, chain.genesis)
-    if stored is None:
-        cut_off = _choose_on_data(scenario, run, chain, file, has_offset=bool(offsets))
-    else:
-        cut_off = CutOff(stored, offsets.get(sha256(file).hex(), 0.0))
+    cut_off = read_or_choose_cut_off(scenario, run, chain, file)
     if cut_off is None:
         return None
     return {
@@ -84,28 +72,6 @@ def find_cut_off(
         "log_odds": cut_off.log_odds,
         **({"risk_offset": cut_off.risk_offset} if cut_off.risk_offset else {}),
     }
-
-
-def _choose_on_data(
-    scenario: Scenario, run: Path, chain: ChainState, file: bytes, *, has_offset: bool
-) -> CutOff | None:
-    with_files = locate_run_data(scenario, run, None)
-    if with_files is None:
-        return None
-    pin()
-    cohort = split_as_recorded(with_files, chain.genesis)
-    try:
-        spec = build_architecture(scenario, cohort)
-        spec = replace(
-            spec,
-            evaluation_batch=scenario.validation.batch_size,
-            is_portable=is_portable(scenario, spec),
-        )
-        weights = from_bytes(spec, file)
-        offset = fit_risk_offset(spec, weights, cohort.global_set) if has_offset else 0.0
-        return choose_cut_off(spec, weights, cohort.global_set, offset)
-    except ScenarioError, FlError:
-        return None
 
 
 def complete_model(
