@@ -7,7 +7,7 @@ from tclearn.loading.scenario import parse
 from tclearn.reports.threshold.model import describe_mechanism, group_attackers
 from tclearn.studies.execution.replication import run_replication
 from tclearn.studies.measures.rows import CUSTOM_CURVES
-from tclearn.studies.threshold.attacks import SLEEPER, AttackPlan, Role
+from tclearn.studies.threshold.attacks import SLEEPER, AttackPlan, Hiding, Role
 from tclearn.studies.threshold.break_scenarios import design_attacked_run
 from tclearn.studies.threshold.declared_attacks import list_declared_roles
 from tclearn.studies.threshold.drops import measure_drop
@@ -113,6 +113,15 @@ def test_the_answer_counts_the_rounds_with_a_captured_committee(scenario, team, 
     drop = measure_drop(scorer_for(scenario()), AttackChoice(plan, plan, 1), 2)
     assert (drop.mechanism.captured_scorers, drop.mechanism.blocking_voters) == (rounds, 0)
     assert any("seats" in line for line in describe_mechanism(drop)) == bool(rounds)
+
+
+def test_attackers_who_hide_sheets_are_not_said_to_hold_half_of_all_seats(scenario):
+    rule = f"{SCORE}\ndef combine(updates, faulty):\n    return updates.mean(0)\n"
+    scorer = scorer_for(scenario(rule=rule))
+    plan = AttackPlan.with_same_role(Role("zeros", hiding=Hiding()), scorer.scenario.hospitals[:3])
+    drop = measure_drop(scorer, AttackChoice(plan, plan, 1), 1)
+    assert drop.mechanism.captured_scorers == 3  # three of seven scorers, but of five sheets
+    assert "whose scores counted" in list(describe_mechanism(drop))[-1]
 
 
 @pytest.mark.parametrize("size", [1, 2, 3])

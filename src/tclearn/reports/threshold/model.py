@@ -173,7 +173,7 @@ def describe_mechanism(drop: ScoreDrop) -> Iterator[str]:
     yield f"{words}: {counts}"
 
     seats = {
-        "at least half of the scorers' seats": mechanism.captured_scorers,
+        "at least half of the seats whose scores counted": mechanism.captured_scorers,
         "enough voters' seats to block a model": mechanism.blocking_voters,
         "a quorum of the voters": mechanism.captured_voters,
     }
