@@ -60,13 +60,16 @@ def test_only_that_number_attacks_even_if_it_breaks_the_ledger(team_sizes):
     assert (len(drop["hospitals"]), drop["searched"]) == (2, True)
     assert Path("two", row["scenario_file"]).is_file()
 
-    table, answer, _ = tclearn(*command, "--attackers", "2").stdout.split("\n\n")
+    table, answer, details = tclearn(*command, "--attackers", "2").stdout.split("\n\n")
     assert [line.split()[0] for line in table.splitlines()[-3:-1]] == ["attackers", "2"]
     assert " ".join(answer.split()).endswith("not tolerate 2 attackers.")
     facts = TypeAdapter(ToleranceFacts).validate_json(Path("two/threshold.json").read_bytes())
     (cells,) = _chart_thresholds(facts).panels[0].groups["Model"].values()
     assert [cell is not None for cell in cells] == [False, True, False, False]
-    assert tolerance_page(Path("two")).picture.lines[0].look == "points"
+    page = tolerance_page(Path("two"))
+    assert page.picture.lines[0].look == "points"
+    assert "only with 2 attackers" in page.sections[0].words
+    assert "only if 2 attackers are tolerated" in details
 
     for other in ("--attackers", "1"), ():
         assert tclearn(*command, *other).returncode == 2

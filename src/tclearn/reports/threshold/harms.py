@@ -16,7 +16,7 @@ _HARM_PHRASES: Final = {"class": "make it miss '{}'", "backdoor": "plant a backd
 _PLURALS: Final = {"backdoor": "backdoors", "class": "attacks on one class"}
 _REASONS: Final[Mapping[NoBackdoor, str]] = {
     "no-classes": "the model does not predict one class for each patient",
-    "no-attacker": "they are tried only if an attacker is tolerated",
+    "no-attacker": "they are tried only if {} tolerated",
     "no-trigger": "the validation data offer no trigger for the test set",
 }
 
@@ -58,7 +58,9 @@ def describe_missing_harms(scores: ModelScores) -> Iterator[tuple[str, str]]:
     measured = {harm.kind for harm in scores.aimed}
     if missing := [words for kind, words in _PLURALS.items() if kind not in measured]:
         reason = f", because {_REASONS[scores.no_backdoor]}" if scores.no_backdoor else ""
-        yield "untried", join_names(missing) + reason
+        fewest = len(scores.drops[0].hospitals) if scores.drops else 1
+        who = "an attacker is" if fewest == 1 else f"{fewest} attackers are"
+        yield "untried", join_names(missing) + reason.format(who)
 
 
 def _describe_rates(harm: AimedHarm) -> str:

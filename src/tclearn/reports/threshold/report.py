@@ -128,6 +128,9 @@ def tolerance_page(folder: Path) -> Page:
     table = replace(table, about=f"{COLUMN_MEANINGS} {UNANIMITY}")
     evidence = _tabulate_evidence(facts, folder)
     words = "The number of attackers was raised until each failure occurred. The rest are honest."
+    if (count := facts.thresholds["model"].attackers) is not None:
+        only = f"The model was tested only with {plural(count, 'attacker')}."
+        words = f"{only} For the ledger, their number was raised until each failure occurred."
 
     # The curve opens the page if there is one, and otherwise the grid does.
     curve = chart_scores(facts)

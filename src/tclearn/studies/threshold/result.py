@@ -485,7 +485,10 @@ class FaultTolerance:
 
     @property
     def weakest(self) -> tuple[str, ...]:
-        """The failures that the fewest hospitals cause."""
+        """The failures that the fewest hospitals cause.
+
+        With ``--attackers``, the model counts only at that number, so it may be weaker than these.
+        """
         breaks = {name: value.breaks for name, value in self.thresholds.items()}
         fewest = min((value for value in breaks.values() if value is not None), default=-1)
         return tuple(name for name in FAILURES if breaks.get(name) == fewest)
