@@ -464,6 +464,8 @@ def protocol(played):
     """faults.md: the rules of faults hold at every fidelity."""
     if played.has_requests or (played.case.seed % 2 == 0 and not played.faults):
         return
+    if played.scenario.protocol.voters:  # the `protocol` fidelity refuses them
+        return
     lies_in_messages = any(each.lies and each.kind not in UNTIMED_KINDS for each in played.faults)
     # Beside another fault, timing decides whether liars halt the ledger, or fork it if they can.
     is_timed = lies_in_messages and len(played.faults) > 1
