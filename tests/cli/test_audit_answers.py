@@ -112,7 +112,7 @@ def test_an_audit_says_in_which_rounds_each_hospital_contributed():
     every = (1, 2, 3, 4, 6)
     model, contributors = read_model(report, {"a": every, "b": (1, 2), "c": every, "d": ()})
     assert re.findall(r"\d+", model) == ["9", "5", "1", "4", "6"]
-    assert contributors.endswith(": a, c (all); b (1, 2).")
+    assert contributors.endswith(": a, c (all rounds); b (1, 2).")
     (initial,) = read_model(report, {"a": ()})
     assert "initial" in initial
 

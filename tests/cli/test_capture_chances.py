@@ -53,13 +53,18 @@ def test_the_header_has_the_chances_of_the_scenarios_attackers():
     assert (
         "4 attackers among a block's voters can halt the ledger by refusing to vote; 4 can" in text
     )
-    assert "10 attackers can halt 81.0 %" in text
+    assert "10 faulty hospitals can halt 81.0 % of such runs, fork 0 %" in text
     assert CAVEAT in text
     assert "4 attackers can halt 1.1 %" in header()
     assert "34 attackers can halt 100 %" in header("protocol.voters=100")
     assert "1 attacker can halt 86." in header("protocol.voters=1")
     assert "fork 100 %" in header("protocol.quorum=5")
     assert CAVEAT not in header("protocol={}")
+
+
+def test_the_header_gives_no_chances_for_a_split_that_chooses_its_voters():
+    assert "%" not in header("faults=[{kind: split}]")
+    assert "10 attackers can halt 81.0 %" in header("faults=[{kind: split, faulty: 10}]")
 
 
 def test_quorums_lists_the_chances_and_the_smallest_safe_committee():

@@ -4,6 +4,7 @@ import random
 import re
 import shutil
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -12,7 +13,9 @@ from tclearn.cli.run_progress import showing_run
 from tclearn.formatting.parts import strip_styles
 from tclearn.formatting.terminal import plain
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.committee import Invitation, Stake
 from tclearn.loading.scenario import load
+from tclearn.reports.chain.submitted import describe_submitted
 from tclearn.reports.console.rounds import OTHER_BRANCH, opening_lines, round_line
 from tclearn.reports.console.run import run_output
 from tclearn.simulation.coalition.outcome import RoundRow
@@ -292,11 +295,45 @@ def test_verbose_has_every_invariant_and_the_digests(tmp_path):
 
 
 def test_a_block_accounts_for_every_member():
-    needed = {"local-score": (700_000, 800_000)}
+    needed = {"local-score": (700_000, 750_000, 800_000)}
     block = (1, RecordType.ACCEPTED, "a", (), None, None, 8, {"local-score": 3}, 8, 0)
     row = RoundRow(*block, member_count=12, needed_scores=needed)
     line = strip_styles(round_line(row, load("quickstart")).text)
     assert line.endswith("8 of 12 accept; 3 reject: below 70.0 % to 80.0 % locally; 1 not heard")
+
+
+def test_a_liar_is_not_counted_with_those_whose_scores_failed():
+    block = (1, RecordType.REJECTED, "a", (), None, None, 1, {"local-score": 3}, 4, 0)
+    row = RoundRow(*block, member_count=4, needed_scores={"local-score": (700_000,)})
+    line = strip_styles(round_line(row, load("quickstart")).text)
+    assert line.endswith("; 1 reject: below 70.0 % locally; 2 reject without a failing score")
+
+
+def test_a_violation_of_validity_names_no_honest_hospital(tmp_path):
+    text = run_small(tmp_path, "faults: [{kind: bias, hospital: [2, 3, 4], verdict: reject}]\n")
+    reason = summary(tmp_path / "r")["verdicts"]["validity"]["reason"]
+    assert reason in text
+    assert ("height 1" in reason, "hospital-" in reason) == (True, False)
+
+
+def test_evidence_says_that_a_sum_was_false(tmp_path):
+    text = tclearn("run", "masked-false-sum", "--set=rounds=2", "--out", "r", cwd=tmp_path).stdout
+    assert "false sum by hospital-2" in text
+
+
+def test_new_keys_are_not_said_to_be_for_masks_in_a_run_without_masks(tmp_path):
+    text = run_small(
+        tmp_path, "training: {scheme: fedavg}\nprotection: {transport: classical, trust: B}\n"
+    )
+    assert ("new keys" in text, "masks" in text) == (True, False)
+
+
+def test_invited_hospitals_are_listed_in_natural_order():
+    names = ("hospital-10", "hospital-2")
+    invited = Invitation(names, names, tuple(Stake(name, 1) for name in names))
+    unused = dict.fromkeys(("costs", "outranked", "refused", "sheets", "entries"), ())
+    facts = describe_submitted(SimpleNamespace(guide=None, invited=invited, **unused), None)
+    assert [text.partition(": ")[2] for _, text in facts] == ["hospital-2, hospital-10"] * 3
 
 
 @pytest.mark.parametrize("reason", ["too-far", "not-finite", "global-claim", "own-check"])
@@ -307,7 +344,7 @@ def test_a_rejection_is_explained_without_its_code(reason):
 
 def test_a_narrow_rejection_shows_the_digits_that_decided_it():
     block = (1, RecordType.REJECTED, "a", (), 626_553, None, 0, {"global-score": 4}, 4, 0)
-    row = RoundRow(*block, member_count=4, needed_scores={"global-score": (626_961, 626_961)})
+    row = RoundRow(*block, member_count=4, needed_scores={"global-score": (626_961,) * 4})
     line = strip_styles(round_line(row, load("quickstart")).text)
     assert line.endswith("4 of 4 reject: 62.6553 % is below 62.6961 % on G")
 

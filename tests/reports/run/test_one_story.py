@@ -208,7 +208,7 @@ def test_a_false_verdict_convicts_its_signer_and_leaves_the_ledger_intact(get_ru
 
     shown = tclearn("ledger", "show", run.path, "2").stdout
     assert re.findall(r"(hospital-\d) +yes !", shown) == ["hospital-2"]
-    assert "poisoned by" not in shown
+    assert "poisoned inputs" not in shown
 
 
 def test_the_votes_show_on_which_set_a_model_failed(get_run):
@@ -230,7 +230,7 @@ def test_many_voters_share_rows_and_the_liars_come_first(get_run, monkeypatch):
 def test_accepted_poison_is_marked_and_stated_once_in_its_own_slot(get_run):
     run = get_run("weak")
     page = run_page(run)
-    assert re.findall(r'title="block (\d): accepted poison', draw_chain(page.picture)) == ["2"]
+    assert re.findall(r'title="block (\d): accepted with a', draw_chain(page.picture)) == ["2"]
     assert [each.slot for each in collect_diagrams(page) if "containment" in each.title] == [2]
     texts = (
         *read_answers(page.answers).values(),
@@ -238,7 +238,7 @@ def test_accepted_poison_is_marked_and_stated_once_in_its_own_slot(get_run):
         *(section.words for section in page.sections),
     )
     assert " ".join(texts).count(run.facts.verdicts["containment"].reason) == 1
-    assert re.search("poisoned by +hospital-2", tclearn("ledger", "show", run.path, "2").stdout)
+    assert re.search("poisoned inputs +hospital-2", tclearn("ledger", "show", run.path, "2").stdout)
 
 
 def test_withdrawn_models_are_counted_and_the_line_returns_to_the_first_score(get_run):

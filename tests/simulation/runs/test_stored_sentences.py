@@ -24,6 +24,7 @@ SLOTS = {
     "in slot 3 hospital-1 decided 80aeafb7 and hospital-2 decided c6cc4d76": 3,
     "at height 12 hospital-1 recorded 80aeafb7 and hospital-3 recorded c6cc4d76 (accepted)": 12,
     "hospital-1 recorded at height 5 an accepted model with the poisoned update of hospital-4": 5,
+    "an empty block was decided at height 6, although no honest hospital voted for it": 6,
     "hospital-2 was quarantined at height 7 with no candidate against it": 7,
     "evidence incriminates hospital-2, which followed the protocol": None,
 }

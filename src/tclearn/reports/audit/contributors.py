@@ -8,6 +8,7 @@ from tclearn.ledger.audit.finding import AuditReport, Judgement, ModelOrigin
 
 _ITEMS_MAX = 6
 """The most groups, names or ranges of rounds that a sentence lists; the table has all."""
+_EVERY = "all rounds"
 
 
 def find_model(report: AuditReport) -> ModelOrigin | None:
@@ -28,7 +29,7 @@ def describe_model(report: AuditReport) -> Iterator[str]:
     for node in filter(model.rounds.get, model.rounds):
         groups.setdefault(model.rounds[node], []).append(node)
     listed = "; ".join(
-        f"{abbreviate_names(nodes, _ITEMS_MAX)} ({'all' if own == rounds else _abbreviate(own)})"
+        f"{abbreviate_names(nodes, _ITEMS_MAX)} ({_EVERY if own == rounds else _abbreviate(own)})"
         for own, nodes in groups.items()
     )
     too_many = f"{len(model.authors)} hospitals contributed; the full report has their rounds."

@@ -34,7 +34,9 @@ class BlockLook:
     role: Role
 
 
-POISONED: Final = BlockLook("☠\N{VARIATION SELECTOR-15}", "accepted poison", "undecided")
+POISONED: Final = BlockLook(
+    "☠\N{VARIATION SELECTOR-15}", "accepted with a poisoned input", "undecided"
+)
 DOUBTFUL: Final = BlockLook("?", "not verified", "undecided")
 _LOOKS: Final[dict[str, BlockLook]] = {
     EMPTY: BlockLook("○", EMPTY, "undecided"),

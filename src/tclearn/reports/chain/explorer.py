@@ -133,7 +133,7 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
     if isinstance(body, ModelCandidate | CollectionCandidate):
         yield "updates by", ", ".join(update.author for update in body.updates)
         if poisoners := list_poisoners(stored.block.core, tree.poisoned):
-            yield "poisoned by (not audited)", ", ".join(poisoners)
+            yield "poisoned inputs (not audited)", ", ".join(poisoners)
         proven = sum(update.proof is not None for update in body.updates)
         if proven and tree.norm is not None:
             count = f"{proven} of {plural(len(body.updates), 'update')}"

@@ -46,15 +46,16 @@ def describe_submitted(
         scores = sorted(zip(authors, sheet.scores, strict=False), key=lambda pair: -pair[1])
         listed = ", ".join(f"{author} ({score:.6g})" for author, score in scores)
         yield "scores", f"as claimed by {sheet.scorer}, best first: {listed}"
-    if candidate.invited.trainers:
-        yield "invites", f"to train: {', '.join(candidate.invited.trainers)}"
-    if candidate.invited.scorers:
-        yield "invites", f"to score: {', '.join(candidate.invited.scorers)}"
-    if stakes := candidate.invited.voters:
+    invited = candidate.invited
+    for task, nodes in (("train", invited.trainers), ("score", invited.scorers)):
+        if nodes:
+            yield "invites", f"to {task}: {', '.join(sorted(nodes, key=natural_sort_key))}"
+    if stakes := sorted(invited.voters, key=lambda stake: natural_sort_key(stake.node)):
         total = sum(stake.weight for stake in stakes)
         is_weighted = len({stake.weight for stake in stakes}) > 1
         names = (
             f"{stake.node} ({100 * stake.weight / total:.3g} %)" if is_weighted else stake.node
             for stake in stakes
         )
-        yield "invites", f"to vote{', by stake' if is_weighted else ''}: {', '.join(names)}"
+        how = ", by stake" if is_weighted else ""
+        yield "invites", f"to vote on the blocks that follow this model{how}: {', '.join(names)}"

@@ -154,7 +154,7 @@ def _list_findings(report: AuditReport, paths: ReportPaths) -> Iterator[Part]:
     if other_codes:
         codes = ", ".join(dict.fromkeys(other_codes))
         count = plural(len(other_codes), "more finding" if shown else "finding")
-        yield Paragraph(f"--verbose shows {count} about this ({codes}).")
+        yield Paragraph(f"--verbose shows {count} ({codes}).")
 
 
 def anchor_output(anchor: Anchor, path: Path, run: Path) -> Output:

@@ -208,9 +208,8 @@ def _block(
     ]
     poisoned = read_tables(run).find_poisoned_blocks(RecordType.ACCEPTED)
     if poisoners := list_poisoners(core, poisoned):
-        facts.append(
-            ("poisoned by", f"{', '.join(poisoners)} (self-reported by the run, not in the ledger)")
-        )
+        source = "self-reported by the run, not in the ledger"
+        facts.append(("poisoned inputs", f"{', '.join(poisoners)} ({source})"))
     if voters:
         facts.append(("voters", ", ".join(voters)))
     if is_decided:

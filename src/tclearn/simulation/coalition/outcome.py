@@ -64,9 +64,8 @@ class RoundRow:
     """Why the slot was lost; None if it was not."""
     late: tuple[str, ...] = ()
     """The hospitals whose update did not come in time."""
-    needed_scores: Mapping[str, tuple[int, int]] = field(default_factory=dict)
-    """For each reason of rejection, the lowest and highest score threshold that the rejecters
-    applied."""
+    needed_scores: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
+    """For each reason of rejection, the threshold of each rejecter whose signed score missed it."""
     model_height: int = 0
     """The height of the model in force after this block; 0 for the first model."""
     weights: Mapping[NodeId, float] = field(default_factory=dict)

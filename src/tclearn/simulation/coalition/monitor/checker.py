@@ -190,7 +190,7 @@ class InvariantChecker:
         self._check_suspension(instance, block, time_us)
         self._check_containment(instance, block, time_us)
         self._check_chain(instance, block, time_us)
-        self._check_validity(instance, block, time_us)
+        self._check_validity(block, time_us)
         height = block.core.height
         if height % _FORGET_EVERY == 0 and all(
             state.height >= height for state in self._chains.values()
@@ -400,7 +400,7 @@ class InvariantChecker:
             reason = f"{instance} broke its chain at height {height}: {violation}"
             self._violate(Invariant.CHAIN, reason, time_us)
 
-    def _check_validity(self, instance: str, block: Block, time_us: int) -> None:
+    def _check_validity(self, block: Block, time_us: int) -> None:
         """Check that an honest hospital voted for this, in line with its own verdict if any."""
         core = block.core
         body = core.body
@@ -409,13 +409,13 @@ class InvariantChecker:
             accept = core.type is not RecordType.REJECTED
             judgement = (core.slot, candidate_digest(body), accept)
         if judgement is not None and judgement not in self._judged:
-            flaw = "that no honest hospital's validation supports"
+            flaw = "no honest hospital's validation supports it"
         elif (core.slot, core_hash(core)) not in self._voted:
-            flaw = "for which no honest hospital has voted"
+            flaw = "no honest hospital voted for it"
         else:
             return
         what = "an empty block" if body is None else f"a block of type {core.type}"
-        reason = f"{instance} recorded at height {core.height} {what} {flaw}"
+        reason = f"{what} was decided at height {core.height}, although {flaw}"
         self._violate(Invariant.VALIDITY, reason, time_us)
 
     def _check_containment(self, instance: str, block: Block, time_us: int) -> None:
