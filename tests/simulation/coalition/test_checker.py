@@ -146,7 +146,7 @@ def test_masked_updates_belong_to_the_round_of_their_model(tmp_path, poisoned):
     found = run(tmp_path, masked, faults=[harmless | once])
     assert found.types == ["epoch", "collected", "accepted", "collected", "accepted", "end"]
     reason = found.outcome.findings[Invariant.CONTAINMENT].reason
-    assert f"at height {2 * poisoned + 1} an accepted model" in reason
+    assert f"accepted model at height {2 * poisoned + 1} " in reason
 
 
 def test_a_rejected_poisoned_candidate_is_contained() -> None:
