@@ -22,7 +22,10 @@ LOT_ONLY: Final = "elections and stake can change these chances"
 
 @dataclass(frozen=True, slots=True)
 class Lottery:
-    """The draws of a run: for each block, `voters` of the `hospitals`, with equal chances."""
+    """The parameters of a run's committee draws.
+
+    For each block, `voters` of the `hospitals` are drawn with equal chances.
+    """
 
     hospitals: int
     voters: int
@@ -45,22 +48,25 @@ class Chance:
     """The probability that attackers have enough seats for one kind of failure."""
 
     block: float
-    """In the committee of one block."""
+    """The probability for the committee of one block."""
     run: float
-    """In at least one committee of the run."""
+    """The probability for at least one committee of the run."""
 
 
 @dataclass(frozen=True, slots=True)
 class Capture:
-    """The chances of a number of attackers, who are chosen without looking at the draws."""
+    """The probabilities that a given number of attackers halt, fork or control a committee.
+
+    The attackers are chosen without looking at the draws.
+    """
 
     attackers: int
     halt: Chance
-    """They can leave a committee without a quorum. The run includes its end block."""
+    """The chance that attackers leave a committee without a quorum; `run` counts the end block."""
     fork: Chance
-    """They can have two blocks decided for one round, if they also control the network."""
+    """The chance that attackers who control the network can have two blocks decided in a round."""
     quorum: Chance
-    """They are a quorum of a round's committee, and can have any model accepted."""
+    """The chance that attackers are a quorum of a committee, and so can have any model accepted."""
 
     @property
     def risk(self) -> float:
@@ -136,7 +142,10 @@ def list_capture_risks(scenario: Scenario) -> CaptureRisks | None:
 
 
 def _resize(lottery: Lottery, scenario: Scenario, voters: int) -> Lottery:
-    """Apply the rule to another number of voters; a stated `quorum` keeps its share of them."""
+    """Return the lottery for another committee size, with the quorum that the rule then gives.
+
+    An explicit `protocol.quorum` keeps its share of the voters.
+    """
     if scenario.protocol.quorum is None:
         protocol = scenario.protocol.model_copy(update={"voters": voters})
         quorum = count_quorum(protocol, scenario.hospitals)

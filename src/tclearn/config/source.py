@@ -1,4 +1,6 @@
-"""Turns what a user names into a document. This is the only step that reads and parses the file.
+"""Reads a scenario or study into a `Document`, from a name, a path, YAML text or a mapping.
+
+This is the only step that reads and parses the file.
 
 `loading.scenario.scenario_from` and `studies.definition.source.study_from` turn it into a checked
 value.

@@ -43,7 +43,11 @@ def explain_unmet(need: Need, used: Collection[str], advice: str) -> str | None:
 
 
 def _list_remedies(need: Need, used: Collection[str]) -> Iterator[str]:
-    """Yield the ways to provide a need that fit the used features, with what they need in turn."""
+    """Yield advice on the settings to add so that `need` is met.
+
+    Settings that conflict with the `used` features are skipped. Each piece of advice also covers
+    what the added setting requires in turn.
+    """
     features = [FEATURES[name] for name in used]
     needed = {other for feature in features for other in feature.needs}
     provided = {other for feature in features for other in feature.provides}
@@ -101,7 +105,7 @@ def problems_in_features(scenario: Section) -> Iterator[Problem]:
 
 
 def _advise_removal(feature: Feature) -> str:
-    """The line that turns a feature off; empty if `none` does not."""
+    """Return advice on removing a feature with the value `none`; empty if `none` cannot."""
     return f"`{feature.keys}: none` removes it" if feature.keys in REMOVABLE else ""
 
 

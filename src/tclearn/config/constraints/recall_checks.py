@@ -31,7 +31,7 @@ def problems_in_recall(
 
 
 def problems_in_thefts(faults: Sequence[Fault], notices: Sequence[Notice]) -> Iterator[Problem]:
-    """Check that a stolen key is a founder's only key."""
+    """Check that a hospital whose key is stolen requests no change of key, membership or trust."""
     changing = {
         notice.hospital
         for notice in notices

@@ -19,7 +19,7 @@ HOSPITALS_MIN: Final = 4
 def problems_in_selection(
     section: SelectionSection | None, training: TrainingSection, hospital_count: int
 ) -> Iterator[Problem]:
-    """Check that something is left out, and that the updates which are kept are the majority."""
+    """Check that loss-based filtering leaves out at least one update, and keeps a majority."""
     if section is None:
         return
     count = count_faulty(section.leave_out, hospital_count)

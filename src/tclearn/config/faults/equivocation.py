@@ -34,12 +34,15 @@ _CACHE_SIZE: Final = 64
 """The number of rewritten statements that are cached; each is needed once for every receiver."""
 
 ValueSwap = Mapping[Digest, Digest]
-"""The replacement of each value; other values are unchanged."""
+"""Maps a consensus value to its replacement; values that it lacks stay unchanged."""
 
 
 @lru_cache(_CACHE_SIZE)
 def equivocate_statement(statement: Statement, values: tuple[Digest, ...]) -> Statement:
-    """The statement that the second half of the peers receives; one object for all of them."""
+    """Return the contradicting statement that an equivocator sends to its second half of peers.
+
+    The result is cached, so all those peers get the same object.
+    """
     return swap_values(statement, make_value_swap(values))
 
 
@@ -83,7 +86,10 @@ def swap_values(statement: Statement, exchange: ValueSwap) -> Statement:
 
 
 def false_reason(*, accept: bool) -> str:
-    """The reason that an equivocator gives; others cannot check scores on its own data."""
+    """Return the reason that an equivocator gives for a false verdict.
+
+    A false rejection cites the score on its local data, which no other hospital can check.
+    """
     return REASON_SOUND if accept else "local-score"
 
 

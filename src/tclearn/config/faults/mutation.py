@@ -26,7 +26,10 @@ MUTABLE_FIELDS: Final = {
 def mutate_statement(
     statement: Statement, field: str, values: Sequence[Digest], choice: int
 ) -> Statement:
-    """Apply one of the small changes of a field; `values` are those of the slot."""
+    """Return the statement with one small mutation of `field`, or unchanged if none is possible.
+
+    `choice` selects the mutation. `values` are the values that the slot can decide.
+    """
     choices = list(_choices(statement, field, values))
     if not choices:
         return statement

@@ -34,7 +34,7 @@ class InputKey(NamedTuple):
 
 
 Pins: TypeAlias = Mapping[InputKey, Digest]
-"""The digest that each input must have."""
+"""The digest that each input file or folder had when the command first read it."""
 
 RESTORE: Final = "restore the version that this command started with"
 
@@ -49,13 +49,16 @@ _HASHED: Final[dict[InputKey, tuple[int | None, Digest]]] = {}
 
 
 def current_pins() -> dict[InputKey, Digest]:
-    """The pins of the running command; outside one, a new and empty table."""
+    """Return the input digests stored by the running command; outside one, a new empty dict."""
     return _PINS.get({})
 
 
 @contextmanager
 def pinned_inputs(pins: dict[InputKey, Digest]) -> Iterator[None]:
-    """Enforce `pins` within a block, and add to them the digests of other inputs that it reads."""
+    """Require, within the block, that inputs have the digests in `pins`.
+
+    The digests of other inputs that the block reads are added to `pins`.
+    """
     token = _PINS.set(pins)
     try:
         yield
@@ -86,7 +89,7 @@ class Input:
         return pins[self.key]
 
     def try_pin(self) -> Digest:
-        """Like `pin`, but an input that cannot be read gets a digest that says so."""
+        """Like `pin`, but return a placeholder digest if the input cannot be read."""
         try:
             return self.pin()
         except Error:

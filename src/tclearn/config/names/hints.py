@@ -25,7 +25,7 @@ _TYPED_MAX: Final = 200
 """The most characters of an unknown name that are compared."""
 
 _FILLERS: Final = frozenset({"count", "from", "max", "min", "per", "rate", "size", "the", "when"})
-"""Parts of names that do not tell their subject."""
+"""Common words in key names, which are ignored when names are compared by their stems."""
 
 
 def fold_name(name: str) -> str:
@@ -35,7 +35,7 @@ def fold_name(name: str) -> str:
 
 @lru_cache(maxsize=1024)  # each hint compares all known names
 def standard_key(typed: str) -> str:
-    """Spell a key as the grammar would: `numRounds` is `rounds`, and `delay_ms` is `delay`."""
+    """Normalise a typed key for comparison: `numRounds` is `rounds`, and `delay_ms` is `delay`."""
     words = re.sub(r"(?<=[a-z])(?=[A-Z])|[-. ]", "_", typed).lower()
     return re.sub(r"^(n|num|number_of)_|_(us|ms|s)$", "", words)
 
@@ -87,7 +87,7 @@ def _list_stems(name: str) -> set[str]:
 
 
 def offer(meanings: Mapping[str, str]) -> str:
-    """Ask which of some names was meant, and give the first sentence of each meaning."""
+    """Return a "did you mean" question for some names, with the first sentence of each meaning."""
     names = list(meanings)[:_OFFERED_MAX]
     gists = {name: meanings[name].partition(". ")[0].rstrip(".") for name in names}
     explained = "".join(f" '{name}': {gist}." for name, gist in gists.items() if gist)
@@ -95,7 +95,7 @@ def offer(meanings: Mapping[str, str]) -> str:
 
 
 def suggestion(typed: str, names: Iterable[str], meanings: Mapping[str, str] | None = None) -> str:
-    """Return the end of a message that offers the fitting names; empty if none fits."""
+    """Return a "; did you mean …?" suffix for an error on an unknown name; empty if none fits."""
     fitting = find_fitting(typed, list(names))
     if not fitting:
         return ""
@@ -108,7 +108,7 @@ def suggestion(typed: str, names: Iterable[str], meanings: Mapping[str, str] | N
 def suggest_known(
     typed: str, names: Collection[str], meanings: Mapping[str, str] | None = None
 ) -> str:
-    """Offer the fitting names, or list the known ones."""
+    """Return a "did you mean" hint for an unknown name, or else a list of the known names."""
     known = list(names) if meanings else sorted(names)
     if advice := suggestion(typed, known, meanings):
         return advice.removeprefix("; ")

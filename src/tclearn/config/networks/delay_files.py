@@ -62,7 +62,7 @@ def read_times(path: Path) -> tuple[list[int], int | None]:
 
 
 def _take_head(lines: Iterable[Line]) -> list[Line]:
-    """Return the lines above the data."""
+    """Return the header lines: those before the first line of data."""
     return list(takewhile(lambda line: not _is_data(line.text), lines))
 
 
@@ -130,7 +130,7 @@ class _Layout(NamedTuple):
 
 
 def _with_heading(layout: _Layout, line: Line) -> _Layout:
-    """Apply a line above the data: a title, the column names, or a row of units."""
+    """Return the layout updated by a header line: a title, column names, or a row of units."""
     if not line.text:
         return layout
     names = line.cells

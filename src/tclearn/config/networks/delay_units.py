@@ -19,13 +19,13 @@ _QUALIFIERS: Final = frozenset(
 )
 """Words that appear in the position of a unit but are not one: `rtt_min` is a minimum."""
 _BEFORE_UNIT: Final = re.compile(r"(?i)(in|are|/|units?|times?|trips?|way|values?|p\d+):?")
-"""Words of a sentence after which a unit is that of the delays."""
+"""Matches the words after which a unit in a title is taken to be the unit of the delays."""
 _IN_UNIT: Final = re.compile(r"\b[Ii]n ((?i:\w*seconds)|[mnuµμ]s|min$)\b")
 """A phrase that states a unit anywhere in a clause."""
 _CLAUSE_END: Final = re.compile(r"[;,] (?=\S+ \S)(?![^(\[]*[)\]])")
 """Ends a clause, but neither in brackets nor before a single word, as in `times, s`."""
 _OTHER_TIME: Final = re.compile(r"(?i)\b(interval|time-?out|deadline).*")
-"""The rest of a clause that speaks of a setting of the measurement, and not of its results."""
+"""Matches the end of a clause on a measurement's interval or timeout, rather than its delays."""
 
 
 def find_unit_column(names: Sequence[str]) -> int | None:
@@ -34,7 +34,10 @@ def find_unit_column(names: Sequence[str]) -> int | None:
 
 
 def choose_unit(heading: str, titles: Sequence[str] = ()) -> str:
-    """Return the unit of bare numbers. An unknown one in the heading fails where it is needed."""
+    """Return the time unit that a column's heading or the titles state; by default "ms".
+
+    An unknown unit in the heading is returned as it is, and fails only when a bare number needs it.
+    """
     is_name = len(heading.split()) <= 2
     if is_name and (unit := _find_unit(heading)):
         return unit
@@ -66,7 +69,10 @@ def _find_unit(text: str) -> str | None:
 
 
 def _ends_with_other_time(text: str) -> bool:
-    """Whether a last word only looks like the unit, as in `every 10 s` or `from site A to H`."""
+    """Whether a text ends in a word that looks like a time unit, but is not that of the delays.
+
+    Examples are `every 10 s` and `from site A to H`.
+    """
     *earlier, last = text.split() or [""]
     if not earlier or not units.time_unit(last) or _IN_UNIT.search(text):
         return False

@@ -99,7 +99,7 @@ def read_trip_count(path: Path, hospitals: Sequence[str]) -> int | None:
 
 
 def _refuse_zero_fill(path: Path, delays: Mapping[Pair, Sequence[int]]) -> None:
-    """Refuse the zeros with which a triangular matrix may be filled."""
+    """Refuse delays of 0 whose reverse is not 0, as in a zero-filled triangular matrix."""
     for (sender, receiver), outbound in delays.items():
         if not any(outbound) and all(delays[receiver, sender]):
             raise ScenarioError(
@@ -159,7 +159,10 @@ def _find_ends(names: Sequence[str]) -> tuple[int, int] | None:
 
 
 def _find_columns(names: Sequence[str], words: frozenset[str]) -> list[int]:
-    """Return the columns that are named by one of some words, alone or else beside a place."""
+    """Return the indices of the columns whose heading is one of `words`.
+
+    If there are none, a heading may also have a word for a place, as in `from_region`.
+    """
     exact = [at for at, name in enumerate(names) if fold_text(name) in words]
     others = (split_words(name) - _PLACES for name in names)
     return exact or [
@@ -168,7 +171,7 @@ def _find_columns(names: Sequence[str], words: frozenset[str]) -> list[int]:
 
 
 def _find_time(path: Path, names: Sequence[str], ends: tuple[int, int]) -> int:
-    """Return the column of the times: the only other one, or the one that is named so."""
+    """Return the index of the delay column: the only one left, or the one named like a delay."""
     other_roles = (*ends, find_unit_column(names))
     others = [at for at, name in enumerate(names) if name and at not in other_roles]
     candidates = [at for at in others if len(others) == 1 or DELAY_NAME.search(names[at])]
@@ -181,7 +184,10 @@ def _find_time(path: Path, names: Sequence[str], ends: tuple[int, int]) -> int:
 
 
 def _refuse_repeats(path: Path, kind: str, sites: Sequence[str], hospitals: Sequence[str]) -> None:
-    """Refuse a matrix in which one hospital's name may have been typed for another's."""
+    """Refuse a latency matrix that has two rows, or two columns, for the same hospital.
+
+    One of the two names may have been typed for another hospital's.
+    """
     for name, count in Counter(map(hospital_name, sites)).items():
         if count > 1 and name in hospitals:
             raise ScenarioError(f"{path}: expected one {kind} for '{name}', found {count}")
@@ -221,7 +227,10 @@ def _group_entries(
 def _refuse_misspelt_sites(
     path: Path, measured: Mapping[Pair, Sequence[_Entry]], hospitals: Sequence[str]
 ) -> None:
-    """Refuse an unknown site that has a time which a hospital lacks."""
+    """Refuse a site in the latency table that seems to be a misspelt hospital.
+
+    Such a site is no hospital, but has a measurement that a hospital lacks.
+    """
     sites = {site for pair in measured for site in pair}
     for absent in (name for name in hospitals if name not in sites):
         for site in get_close_matches(absent, sorted(sites - {*hospitals}), n=1):

@@ -56,7 +56,10 @@ def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> It
 
 
 def _problems_in_links(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[Problem]:
-    """Check the links that differ; those of a graph file are looked up when it is read."""
+    """Check the entries of `network.links`, and that each is a link of the graph.
+
+    If the graph is in a file, its links are looked up later, when the file is read.
+    """
     path: Path = ("network", "links")
     for index, edge in enumerate(network.links):
         if edge.own is None:

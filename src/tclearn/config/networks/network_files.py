@@ -360,14 +360,18 @@ def _join_unit(attributes: Attributes, key: str) -> str:
 
 
 def _read_delay_us(attributes: Attributes, key: str) -> int:
-    """Return a time of an edge. Its attribute `unit` may also be that of a length or a speed."""
+    """Return the edge attribute `key` as a time in microseconds.
+
+    The edge's `unit` attribute applies only if it is a time unit, since it may also be that of a
+    length or a speed.
+    """
     unit_at = find_unit_column([*attributes])
     edge_unit = None if unit_at is None else units.time_unit(str([*attributes.values()][unit_at]))
     return units.parse_delay(str(attributes[key]), edge_unit or choose_unit(key))
 
 
 def _read_trip_us(attributes: Attributes) -> int | None:
-    """Return the latency from an attribute such as `rtt`, whose name says how many trips it has."""
+    """Return the one-way latency from an attribute such as `rtt`, or None. Halve round trips."""
     for key in sorted(attributes):
         name, unit = units.split_unit(key)
         trip_count = count_trips([name])

@@ -77,7 +77,7 @@ def _list_planned_sets(scenario: Scenario, last_round: float = inf) -> Iterator[
 
 @lru_cache(maxsize=16)
 def _describe_risk(protocol: str, quorum_sets: tuple[tuple[NodeId, QuorumSet], ...]) -> str:
-    """Name a quorum whose votes do not suffice for some hospital; empty if that cannot happen."""
+    """Describe a quorum whose votes do not satisfy some hospital's quorum set; empty if none."""
     if protocol in ("scp", "authority"):  # the vote of an authority suffices for all
         return ""
     from tclearn.consensus.quorums.analysis import Fbas, UndecidedError, deadline, find_unconvinced

@@ -1,4 +1,4 @@
-"""Sets a value in a document, for `--set`, the axes of a study and a study's own keys alike."""
+"""Sets values in a parsed scenario or study: for `--set`, a study's sweep, and its other keys."""
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -118,7 +118,9 @@ def put(
     author: str | None = None,
     merges: bool = True,
 ) -> None:
-    """Set a value at a dotted key, and spell it out. Missing sections start from their defaults.
+    """Set a value at a dotted key, and expand its short forms.
+
+    Missing sections start from their defaults.
 
     Args:
         has_dots: Whether the keys of the mapping at a path are dotted paths, as in a sweep.
@@ -171,7 +173,10 @@ class Setter:
     def _list_edits(
         self, container: Tree, path: YamlPath, step: str, value: Tree
     ) -> dict[YamlPath, Tree]:
-        """The parts of a mapping that is merged, by their paths; empty if it replaces the value."""
+        """Return the values to set, by path, to merge a mapping into its section.
+
+        The result is empty if `value` replaces the old value instead.
+        """
         if not isinstance(value, dict):
             return {}
         if self._has_dots(path) or self._has_dots((*path, step)):
@@ -260,7 +265,7 @@ class Setter:
         return find_hospital_key(scenario, path, key, read_hospitals(written) if are_known else ())
 
     def _expand(self, section: dict[str, Tree], path: YamlPath, change: dict[str, Tree]) -> None:
-        """Write out a short form of which a part is about to change."""
+        """Expand a short form, such as `kind: nets.py:Small`, if a part of it will change."""
         long = dict(expand_for_changes(dotted(path), section, change))
         if long.get("file") != section.get("file"):
             # Where the file was named decides which folder its path is relative to.
@@ -290,7 +295,11 @@ class Setter:
             protocol.pop("rule", None)
 
     def _take_implied_kind(self, section: dict[str, Tree], path: YamlPath, step: str) -> None:
-        """Return to the default kind if a key needs it, unless an override has chosen another."""
+        """Switch a section to its default kind if the key being set needs that kind, and warn.
+
+        For example, `model.hidden` turns a logistic model into an MLP. A kind that an override has
+        chosen stays.
+        """
         for key, kind in find_implied_kind(section, (*path, step), self._grammar).items():
             if self._document.overrides.keys().isdisjoint([path, (*path, key)]):
                 before, section[key] = dict(section), kind
@@ -301,7 +310,10 @@ class Setter:
     def _fit_other_keys(
         self, before: dict[str, Tree], after: dict[str, Tree], path: YamlPath, step: str
     ) -> None:
-        """Add and drop a section's keys to suit the new choice at `step`; keep overrides."""
+        """Add and drop a section's keys to suit the new value of its key `step`, and warn.
+
+        Keys that an override has set are never dropped.
+        """
         if step in KIND_KEYS:
             if added := find_required_defaults(after, path, self._grammar):
                 after |= added
@@ -325,7 +337,10 @@ class Setter:
     def _split_first_step(
         self, container: Tree, path: YamlPath, rest: list[str]
     ) -> tuple[str, list[str]]:
-        """Return the next step and the rest; among dotted keys the longest existing one wins."""
+        """Split the steps of a path into the next key and the remaining steps.
+
+        In a mapping whose keys contain dots, the longest existing key is taken.
+        """
         if isinstance(container, dict) and self._has_dots(path):
             for end in range(len(rest), 0, -1):
                 if ".".join(rest[:end]) in container:

@@ -73,7 +73,7 @@ def note_absent_columns(data: DataSection, columns: Collection[str]) -> Iterator
 
 
 def _assign_roles(section: dict[str, Any], roles: Mapping[str, str]) -> None:
-    """Let the columns that the call names replace those of the scenario."""
+    """Set the label, site and other role columns that the caller names in a `data` section."""
     if "label" in roles:
         section.pop("targets", None)
     for role, column in roles.items():
@@ -96,7 +96,10 @@ def repartition(section: dict[str, Any], partition: str) -> None:
 
 
 def list_declared(data: DataSection) -> set[str]:
-    """The columns whose role or reading a section states, so that their types are not inspected."""
+    """Return the columns whose role or format a `data` section declares.
+
+    A data frame's types are not inspected for these columns.
+    """
     label = data.label_column
     arrival = None if data.arrivals is None else data.arrivals.column
     paths = (data.image, data.mask)

@@ -1,4 +1,4 @@
-"""Tells apart the settings that must be known before a data frame is stored."""
+"""Picks out the `data` settings on columns, which are needed before a data frame is stored."""
 
 import json
 import re
@@ -7,11 +7,11 @@ from typing import Final
 from .changes import read_overrides, split_setting
 
 COLUMN_SETTING: Final = re.compile(r"\s*data\.(columns|missing)\b")
-"""The start of a setting to which the frame's types add."""
+"""Matches a setting of `data.columns` or `data.missing`, which a frame's column types extend."""
 ROLE_SETTING: Final = re.compile(
     r"\s*data\.(label|targets|censoring_time|site|patient|test|global|arrivals|decimal|confirmed)\b"
 )
-"""The start of a setting that says what a column is."""
+"""Matches a setting that gives a column's role or meaning, such as `data.label`."""
 
 
 def separate_column_keys(setting: str) -> list[str]:

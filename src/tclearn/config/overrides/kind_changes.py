@@ -1,4 +1,7 @@
-"""Finds the keys that a change of kind drops or needs: `model.kind=cnn` has no `hidden`."""
+"""Finds the keys to drop or add when an override changes a section's kind.
+
+For example, `model.kind=cnn` drops `hidden`.
+"""
 
 from collections.abc import Mapping
 from typing import Final

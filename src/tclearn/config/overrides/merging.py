@@ -1,4 +1,6 @@
-"""The rule for a mapping that is set on a section: by `--set`, on an axis, or in a study's base.
+"""Decides whether a mapping that is set on a section is merged into it or replaces it.
+
+The rule is the same for `--set`, a study's sweep and a study's base scenario.
 
 The mapping changes only the keys that it has. It replaces the section if it is empty, or if it
 needs nothing of the section and is of another kind or name. A mapping that is one value, such as an
@@ -22,7 +24,7 @@ _FAULT_FORMS: Final = (*KIND_KEYS, "roles")
 """The keys that tell faults apart; a study's fault may have `roles` instead of a kind."""
 
 _VALUES: Final = re.compile(r"(\bdata\.(global|test)|\.trigger|\bquestion\.against)$")
-"""Matches the mappings that select rows or cells, or describe one pattern."""
+"""Matches the keys whose mapping is never merged: it selects rows or cells, or is a trigger."""
 
 
 def list_edits(
@@ -57,7 +59,10 @@ def _is_value(new: Mapping[str, Tree], path: YamlPath) -> bool:
 
 
 def _is_other_data(old: Mapping[str, Tree], new: Mapping[str, Tree]) -> bool:
-    """Whether `data` names another data set than the file whose columns its old keys describe."""
+    """Whether a new `data` section names another data set than the old section's file.
+
+    The old keys, which describe the columns of that file, then no longer apply.
+    """
     source = new.get("source", old.get("source"))
     if source == old.get("source") or old.get("source") in (None, *DATA_SETS):
         return False

@@ -78,7 +78,10 @@ _KEYED: Final = (
 
 
 def imply_hospitals(document: Document) -> None:
-    """Without `hospitals`, take the owners of the quorum sets, if they have names of their own."""
+    """Set a missing `hospitals` key to the names under `protocol.quorum_sets`.
+
+    This happens only if all are valid names, and none is `default` or selects a numbered hospital.
+    """
     owners = find(document.tree, ("protocol", "quorum_sets"))
     if "hospitals" in document.tree or not isinstance(owners, dict) or not owners:
         return
@@ -150,7 +153,10 @@ def find_hospital_key(scenario: Tree, path: YamlPath, key: str, hospitals: Seque
 
 
 def find_tag_key(scenario: Tree, path: YamlPath, key: str, hospitals: Sequence[str]) -> str | None:
-    """Return the tag whose entry in the mapping at a path applies to the hospital `key`, if any."""
+    """Return the tag in the mapping at `path` whose entry covers the hospital `key`, or None.
+
+    The result is also None if the hospital has an entry for itself.
+    """
     entries = at(scenario, path)
     if find_hospital_key(scenario, path, key, hospitals) in entries:
         return None
@@ -290,7 +296,10 @@ def _resolve_tags(document: Document) -> None:
 def _repeat_entries(
     document: Document, path: YamlPath, tagged: Callable[[Any, YamlPath], Sequence[Tree] | None]
 ) -> None:
-    """Give the entry of each tag in a mapping to its hospitals, unless they have their own."""
+    """Replace each tag key of a mapping by one entry for each hospital with that tag.
+
+    A hospital that has an entry for itself keeps it.
+    """
     written = at(document.tree, path)
     entries: dict[str, Tree] = {}
     for key, value in written.items():

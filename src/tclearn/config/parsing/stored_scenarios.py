@@ -1,4 +1,4 @@
-"""Gives a scenario file that an earlier release has stored today's form."""
+"""Recognises scenario files stored by earlier releases, and upgrades them to the current form."""
 
 from collections.abc import Collection, Mapping
 from typing import Any, Final
@@ -40,7 +40,7 @@ def is_stored_scenario(tree: Mapping[str, Any]) -> bool:
 
 
 def count_stored_groups(tree: Mapping[str, Any]) -> int:
-    """Count the groups of keys that a scenario has as completely as a stored one."""
+    """Count the groups of `_STORED_KEYS` that a scenario has in full, as a stored file does."""
     sections = ((find(tree, path), keys) for path, keys in _STORED_KEYS.items())
     return sum(isinstance(section, dict) and keys <= section.keys() for section, keys in sections)
 
@@ -56,7 +56,10 @@ def spell_earlier_defaults(tree: dict[str, Any], overridden: Collection[Path] = 
 
 
 def spell_auto_timeouts(tree: dict[str, Any]) -> None:
-    """Up to 0.6.0, a stored file had the least length of a timeout where it now has `auto`."""
+    """Replace timeouts at their minimum length by `auto`, in a file of release 0.6.0 or earlier.
+
+    Those releases stored the minimum length where later ones store `auto`.
+    """
     number = find(tree, _SEMANTICS)
     if number is None or (isinstance(number, int) and number < FIRST_WITH_AUTO_TIMEOUTS):
         for section in tree, tree.get("protocol"):
@@ -97,7 +100,7 @@ def adopt_current_rules(document: Document, root: Path = ()) -> None:
 def convert_earlier_scenario(
     document: Document, tree: dict[str, Any], assigned: Collection[Path] = ()
 ) -> None:
-    """Give a scenario of an earlier release today's form, and its document a note.
+    """Upgrade a scenario of an earlier release in place, and add a note that results may differ.
 
     Args:
         assigned: The keys that overrides have set.
@@ -128,7 +131,11 @@ def _unpin_secrets(tree: dict[str, Any], stored_default: str, assigned: Collecti
 
 
 def unpin_local_fraction(tree: dict[str, Any], assigned: Collection[Path]) -> None:
-    """Let the earlier default follow `privacy`, unless `recall` or a custom check needs it."""
+    """Change a stored `data.local_fraction` of 25 %, the earlier default, to `auto`.
+
+    It then follows `privacy`. It stays if an override set it, or if `recall` or a custom check
+    needs local validation sets.
+    """
     path, checks = ("data", "local_fraction"), find(tree, ("validation", "checks"))
     has_own_check = isinstance(checks, list) and any(is_plugin(str(name)) for name in checks)
     is_needed = has_own_check or isinstance(tree.get("recall"), dict)

@@ -215,7 +215,7 @@ class _Reader:
             raise self._error(1, f"not YAML: {str(error).splitlines()[0]}") from None
 
     def _parse(self) -> Iterator[Event]:
-        """Yield the events of the text. For two mistakes, ruamel.yaml has no error of its own."""
+        """Yield the parser's events, and reword two errors that ruamel.yaml does not wrap."""
         line = 1
         try:
             for event in YAML(typ="safe", pure=True).parse(self._text):
@@ -333,7 +333,10 @@ def _is_null(event: Event) -> bool:
 
 
 def _is_code(path: Path, text: str) -> bool:
-    """Whether a value is an id, a class or a site, in which `007` and `1.10` keep their zeros."""
+    """Whether an unquoted value must stay text, because it is an id, a class or a site.
+
+    Values such as `007` and `1.10` then keep their zeros.
+    """
     key = ".".join(map(str, path))
     if _NAMES.search(key) and _FLOAT.fullmatch(text):
         return str(_parse_plain(text)) != text

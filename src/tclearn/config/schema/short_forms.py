@@ -46,7 +46,10 @@ _ONE_OR_MORE: Final = re.compile(
 
 
 def expand_path(path: str, value: object) -> str:
-    """Return the dotted path that a key sets, whether a file, an axis or an override has it."""
+    """Return the full dotted path that a key sets: `data` with a word sets `data.source`.
+
+    The same rule serves files, a study's sweep and overrides.
+    """
     key = path.removeprefix("scenario.")
     if key.partition(".")[0] in KEYS_OF_PROTOCOL:
         return f"{path.removesuffix(key)}protocol.{key}"
@@ -89,13 +92,13 @@ def is_fault(path: str) -> bool:
 
 
 def expand_latency(latency: Any) -> Any:
-    """Write out a duration, which stands for a constant delay."""
+    """Expand a latency that is written as a duration into a `constant` distribution."""
     is_duration = isinstance(latency, str) and latency[:1].isdigit()
     return {"distribution": "constant", "value": latency} if is_duration else latency
 
 
 def expand_model(model: Any) -> Any:
-    """Write out a user's file that stands for the kind of a model."""
+    """Expand a model's `kind: nets.py:Small` into `kind: module` with `file` and `name`."""
     plugin_ref = parse_reference(str(model.get("kind"))) if isinstance(model, Mapping) else None
     if plugin_ref is None:
         return model
@@ -104,7 +107,7 @@ def expand_model(model: Any) -> Any:
 
 
 def expand_fault(fault: Any) -> Any:
-    """Write out a user's file that stands for the name of an attack or a fault."""
+    """Expand a fault whose `attack` or `kind` names a Python file into `own` with a `file`."""
     for key in ("attack", "kind"):
         if isinstance(fault, Mapping) and is_plugin(str(fault.get(key))):
             return {**fault, key: "own", "file": fault[key]}
@@ -112,7 +115,7 @@ def expand_fault(fault: Any) -> Any:
 
 
 def expand_quorum(protocol: Any) -> Any:
-    """Write out a share under `quorum`, which stands for the rule."""
+    """Convert a share under `quorum`, such as `2/3`, into the equivalent `rule`."""
     if not isinstance(protocol, Mapping) or "rule" in protocol:
         return protocol
     others = dict(protocol)
@@ -134,7 +137,10 @@ def expand_section(path: str, section: Any) -> Any:
 
 
 def expand_for_changes(path: str, section: dict[str, Any], changes: Mapping[str, Any]) -> Any:
-    """Return a section in its long form if `changes` refer to that, and otherwise as it is."""
+    """Expand a section's short form if `changes` set a key that it implies, or keep its file.
+
+    Otherwise return the section as it is.
+    """
     long = expand_section(path, section)
     implied = {key for key in long if long[key] != section.get(key)}
     # Another kind replaces the short form as a whole, with the name after its colon.
@@ -143,7 +149,10 @@ def expand_for_changes(path: str, section: dict[str, Any], changes: Mapping[str,
 
 
 def fit_steps(path: str, value: object, steps: list[str]) -> list[str]:
-    """Adjust the path below a value, so that it fits a one-entry list and a bare entry."""
+    """Add or remove the index 0 at the start of `steps`, to suit how `value` was written.
+
+    Some keys accept both a list with one entry and that entry alone.
+    """
     if not steps or value is None or not _ONE_OR_MORE.fullmatch(path.removeprefix("scenario.")):
         return steps
     if isinstance(value, list):

@@ -265,7 +265,10 @@ def _malformed(text: str, kind: _Kind) -> str:
 
 
 def _unknown_unit(number: Decimal, unit: str, kind: _Kind) -> str:
-    """Suggest by meaning only: a similarly spelled unit may be off by a factor of millions."""
+    """Return the error message for an unknown unit, with advice.
+
+    Similar spellings are not suggested, since such a unit may be off by a factor of millions.
+    """
     advice = f"known units: {', '.join(kind.units)}"
     if kind is _DURATION and unit == "m":
         advice = "did you mean 'min' or 'ms'?"

@@ -20,7 +20,7 @@ ASK_FOR_FILE: Final = (
     "the results would contain these patients' ids; put the ids in a file, one on each line, and "
     "name that, as in `patients: withdrawn.txt`"
 )
-"""The refusal of a list of ids in a study or threshold, which stores its scenario."""
+"""The error for patient ids listed in a study or threshold, whose results store the scenario."""
 
 _SETTING_WITH_IDS: Final = re.compile(r"(scenario|(?:scenario\.)?withdraw[^=]*)=.*", re.DOTALL)
 

@@ -24,7 +24,7 @@ each training."""
 
 
 def code_is_allowed() -> bool:
-    """Whether the permission has been granted."""
+    """Whether custom code may run, as `--allow-code` permits."""
     return _ALLOWED.get()
 
 
@@ -35,7 +35,10 @@ def code_read() -> dict[str, bytes]:
 
 
 def code_received() -> frozenset[str]:
-    """The paths of the files that came from another process, together with all their siblings."""
+    """The paths of the custom code files that this process received from another process.
+
+    Each came together with all the modules that it imports from its folder.
+    """
     return _RECEIVED.get(frozenset())
 
 
@@ -45,14 +48,17 @@ def code_executed() -> dict[Hashable, ModuleType]:
 
 
 def restart_code(read: Mapping[str, bytes]) -> None:
-    """Allow the files in `read`, and discard the executed modules, as in a new command."""
+    """Discard the executed modules of custom code, so that they run anew as in a new command.
+
+    If `read` has sources by path, also allow custom code, with those sources.
+    """
     if read:
         allow_code(True, read)
         code_executed().clear()
 
 
 def allow_code(allowed: bool, read: Mapping[str, bytes] = MappingProxyType({})) -> None:
-    """Grant the permission permanently, in a worker that received the files from its parent."""
+    """Set for good whether custom code may run, in a worker; `read` has the parent's sources."""
     _ALLOWED.set(allowed)
     _READ.set(dict(read))
     _RECEIVED.set(frozenset(read))
@@ -62,7 +68,7 @@ def allow_code(allowed: bool, read: Mapping[str, bytes] = MappingProxyType({})) 
 
 @contextmanager
 def code_allowed(allowed: bool) -> Iterator[None]:
-    """Grant the permission within a context."""
+    """Allow or forbid custom code within the block, where its files are read and executed anew."""
     restore_start_method = system.fork_children() if allowed else None
     tokens = _ALLOWED.set(allowed), _READ.set({}), _EXECUTED.set({}), _RECEIVED.set(frozenset())
     try:

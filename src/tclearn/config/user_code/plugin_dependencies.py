@@ -69,7 +69,7 @@ def find_changed(before: Mapping[str, str], now: Mapping[str, str]) -> list[str]
 
 
 def _list_direct_imports(code: Iterable[str]) -> set[str]:
-    """The modules that users' files and their siblings import from elsewhere."""
+    """Return the modules that custom code imports from outside its own folder."""
     imported: set[str] = set()
     covered: set[Path] = set()
     for file in map(Path, code):

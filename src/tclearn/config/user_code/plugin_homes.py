@@ -1,4 +1,4 @@
-"""Leads a study's copy of a user's file to the checkpoints that the original had beside it.
+"""Lets a study's copy of a custom code file find the weight files that lay beside the original.
 
 A checkpoint may hold patients' records, so a study does not copy it. It stores a record next to the
 copy of the code instead, with the digests and with the way to the original's folder, its *home*.
@@ -47,7 +47,7 @@ class CheckpointRecord(BaseModel):
 
 
 def record_checkpoints(home: Path, beside: Iterable[str], elsewhere: Iterable[Path]) -> bytes:
-    """Return a record whose `home` is still absolute."""
+    """Return the encoded `CheckpointRecord` of some weight files, with `home` still absolute."""
     return CheckpointRecord(
         home=str(home),
         beside={path: checkpoint_input(home / path).pin().hex() for path in sorted(beside)},
@@ -93,7 +93,7 @@ def find_home(file: Path) -> Path:
 
 
 def checkpoint_input(file: Path) -> Input:
-    """Describe a checkpoint, whose size has no limit."""
+    """Return the `Input` that detects changes of a weight file, whose size has no limit."""
     return Input(
         InputKey(str(file), CHECKPOINT),
         lambda: [file],

@@ -127,7 +127,10 @@ def _forbid(name: str) -> Callable[..., Any]:
 
 @cache
 def _guard_generator(name: str, make: Any) -> Any:
-    """Wrap what makes a generator. A class stays one, for type hints, subclasses and isinstance."""
+    """Wrap a constructor of random generators, so that it never takes a seed from the system.
+
+    A class is wrapped in a class, for type hints, subclasses and `isinstance`.
+    """
     make_seeded = partial(_make_seeded, name, make)
     if not isinstance(make, type):
         return make_seeded

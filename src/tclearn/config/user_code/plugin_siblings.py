@@ -123,7 +123,7 @@ def _package_of(path: str) -> str:
 
 
 def _absolute_name(name: str, package: str, level: int) -> str:
-    """The name of an imported module from the folder; `level` counts the leading dots."""
+    """Resolve an import to a module name relative to the code's folder; `level` counts its dots."""
     parents = package.split(".") if package and level else []
     return ".".join(filter(None, (*parents[: max(0, len(parents) - level + 1)], name)))
 

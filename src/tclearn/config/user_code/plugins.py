@@ -111,7 +111,10 @@ class Plugin:
     """Whether its file was executed with randomness and clocks blocked."""
 
     def __reduce__(self) -> tuple[Callable[[str], "Plugin"], tuple[str]]:
-        """A worker process executes the file itself; it needs the permission and the sources."""
+        """Pickle the plugin as a reference, so that a worker process executes the file itself.
+
+        The worker needs the permission and the sources.
+        """
         return partial(load_plugin, repeatable=self.repeatable), (f"{self.file}:{self.name}",)
 
     @property
@@ -263,7 +266,9 @@ def seeded_for_code(seed: int) -> AbstractContextManager[None]:
 
 
 def read_string_literals(name: str) -> frozenset[str]:
-    """The string literals of a user's file, including its phases; the file is not executed.
+    """Return the string literals of a custom code file, without executing it.
+
+    Those of a custom protocol include the names of its phases.
 
     Raises:
         PluginError: The file is not valid Python.
@@ -306,7 +311,9 @@ def read_content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
 
 
 def read_siblings(file: Path) -> Siblings:
-    """The files of its folder that a user's file imports; none if it is not a Python file.
+    """Return the sources that a custom code file imports from its folder, by relative path.
+
+    The result is empty if the file is not a Python file.
 
     Raises:
         ScenarioError: An imported file cannot be read, or there are too many.
@@ -315,7 +322,7 @@ def read_siblings(file: Path) -> Siblings:
 
 
 def read_sought(file: Path) -> Mapping[str, bytes | None]:
-    """Like `read_siblings`, with None at the paths where its imports look and find nothing."""
+    """Like `read_siblings`, but also map to None the paths that imports try and do not find."""
     return seek_siblings(file, read_content) if is_plugin(file.name) else {}
 
 
@@ -415,7 +422,10 @@ def _describe_error(error: BaseException) -> str:
 
 
 def _is_timer_free() -> bool:
-    """Whether a call can get a limit: a process has one timer, which interrupts its main thread."""
+    """Whether the CPU timer is available: it is unused, and this is the main thread.
+
+    A process has one timer, which can interrupt only its main thread.
+    """
     return threading.current_thread() is threading.main_thread() and not _cpu_timer().is_set
 
 
