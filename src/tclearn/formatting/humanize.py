@@ -107,7 +107,7 @@ def shorten_names(names: Sequence[str], width: int) -> list[str]:
 
 
 def describe_sides(sides: Sequence[int]) -> str:
-    """Name inputs by their axes after the channels, as in `images of 28 x 28`."""
+    """Describe a model's input by its shape without the channels, as in `images of 28 x 28`."""
     if len(sides) == 1:
         return f"time series of {plural(sides[0], 'step')}"
     return f"{'volumes' if len(sides) == 3 else 'images'} of {' x '.join(map(str, sides))}"

@@ -12,7 +12,7 @@ _VOID: Final = frozenset({"input", "meta", "br", "hr", "col", "img"})
 
 
 _LABELS_MAX: Final = 24
-"""The characters of a heading, or of a row's labels, that leave room for numbers on a phone."""
+"""The most characters in a heading, or a row's labels, that leave a phone room for numbers."""
 _WORDY_MIN: Final = 48
 """A table with more characters than this in a cell is laid out as cards on a phone."""
 

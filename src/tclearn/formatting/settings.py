@@ -16,14 +16,14 @@ _IS_PYTHON: Final = ContextVar("is_python", default=False)
 
 @contextmanager
 def advising_python() -> Iterator[None]:
-    """Word the advice within the block for a caller of the Python API."""
+    """Make messages within the block advise settings in Python syntax, for callers of the API."""
     with _IS_PYTHON.set(True):
         yield
 
 
 @contextmanager
 def advising_shell() -> Iterator[None]:
-    """Word the advice within the block for a command, whoever has called."""
+    """Make messages within the block advise command-line options, even if Python has called."""
     with _IS_PYTHON.set(False):
         yield
 
@@ -34,20 +34,20 @@ def is_advising_python() -> bool:
 
 
 def format_settings(settings: Iterable[str]) -> str:
-    """Return the options of a command, or the argument of a function, that make some settings."""
+    """Format settings as `--set` options, or as a `settings=[…]` argument for a Python caller."""
     return f"settings={[*settings]}" if is_advising_python() else format_options(settings)
 
 
 def name_option(name: str, value: str = "") -> str:
-    """Return a command's option, or the argument of that name; only Python needs a flag's value."""
+    """Format an option for a message: `--name` in a shell, or `name=value` for a Python caller."""
     return f"{name}={value or '…'}" if is_advising_python() else f"--{name}"
 
 
 def cite_setting(setting: str) -> str:
-    """Return what a message calls a setting that its reader has given."""
+    """Format a user's setting for a message: `--set a=b`, or "the setting a=b" in Python."""
     return f"the setting {setting}" if is_advising_python() else f"--set {setting}"
 
 
 def format_options(settings: Iterable[str]) -> str:
-    """Return the options that make some settings, as a shell takes them."""
+    """Format settings as `--set` options, quoted for a shell."""
     return command_line(word for setting in settings for word in ("--set", setting))

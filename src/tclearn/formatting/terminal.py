@@ -122,7 +122,10 @@ def _table(table: Table, width: int) -> rich.table.Table:
 
 
 def _widths(columns: Sequence[Sequence[rich.text.Text]], room: int) -> list[int]:
-    """Narrow the widest columns first. Names and numbers stay whole, where rich would cut them."""
+    """Return the column widths of a table, narrowing the widest columns first to fit `room`.
+
+    Names and numbers stay whole, where rich would cut them.
+    """
     widths = [
         max(1, *(min(cell.cell_len, max(room, 2 * LABEL_MAX)) for cell in cells))
         for cells in columns
