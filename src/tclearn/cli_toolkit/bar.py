@@ -89,12 +89,15 @@ class Bar(Progress):
         self._print_line_if_due(task_id)
 
     def _beat(self) -> float:
-        """Print a line although no task has changed; return the seconds until the next is due."""
+        """Print a progress line if one is due; return the seconds until the next is due.
+
+        The heartbeat calls this, so lines appear even if no task changes.
+        """
         self._print_line_if_due()
         return max(1, self._last_line_s + SILENCE_MAX_S - monotonic())
 
     def _print_line_if_due(self, task_id: TaskID | None = None) -> None:
-        """Describe a task, by default the newest, unless the last line is recent."""
+        """Print a task's progress, by default the newest task's, unless a line was just printed."""
         with self._line_lock:
             if not self._prints_lines or monotonic() - self._last_line_s < SILENCE_MAX_S:
                 return

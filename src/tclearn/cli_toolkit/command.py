@@ -164,7 +164,7 @@ def epilog(*examples: str) -> str:
 
 @contextmanager
 def _show_reading(*, is_quiet: bool) -> Iterator[None]:
-    """Show a bar while data are read, unless the command has one."""
+    """Show a progress bar while data are read, unless the command is quiet or already has one."""
     if is_quiet or is_beating():
         yield
         return
