@@ -58,7 +58,7 @@ class CalendarClock:
 
     @property
     def horizon_us(self) -> int:
-        """The time of the last scheduled event, apart from reminders. It reads every event."""
+        """The time of the last scheduled event, except `remind` calls. It scans all events."""
         events = chain(self._heap, self._soon, *self._windows.values())
         return max((event[0] for event in events if event[2] is not _remind), default=self.now_us)
 
@@ -69,7 +69,7 @@ class CalendarClock:
         heappush(self._heap, (self.now_us + delay_us, next(self._sequence), act, values, owner))
 
     def remind(self, delay_us: int, act: Callable[[], None], owner: object) -> None:
-        """Call a function later, without moving the horizon."""
+        """Call a function later, without extending `horizon_us`."""
         self.call(delay_us, _remind, act, owner=owner)
 
     def cancel(self, owner: object) -> None:
@@ -127,7 +127,7 @@ class CalendarClock:
 
 
 def _remind(act: Callable[[], None]) -> None:
-    """Mark a call as a reminder."""
+    """Call `act`. This wrapper lets `horizon_us` recognise and skip reminders."""
     act()
 
 

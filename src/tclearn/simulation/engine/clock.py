@@ -15,7 +15,7 @@ Target = Callable[[str, Any], None]
 
 
 class Scheduler(Protocol):
-    """The part of the clock that a host uses."""
+    """The clock as a host uses it: read the simulated time, and schedule or cancel calls."""
 
     @property
     def now_us(self) -> int:
@@ -31,7 +31,7 @@ class Scheduler(Protocol):
 
 
 class Courier(Scheduler, Protocol):
-    """The part of the clock that a network uses."""
+    """The clock as a network uses it: a `Scheduler` that can also deliver messages."""
 
     def post(
         self, sender: str, message: Any, targets: Iterable[Target], delays_us: Iterable[int]
@@ -48,10 +48,10 @@ class Clock(Courier, Protocol):
 
     @property
     def horizon_us(self) -> int:
-        """A time by which all scheduled events have happened, apart from reminders."""
+        """A time by which all scheduled events have happened, except those from `remind`."""
 
     def remind(self, delay_us: int, act: Callable[[], None], owner: object) -> None:
-        """Call a function later; unlike other events, the call does not count as activity."""
+        """Schedule a reminder: a later call that, unlike others, leaves `horizon_us` alone."""
 
     def play(self) -> None:
         """Run events in order until none is left or the clock is stopped."""

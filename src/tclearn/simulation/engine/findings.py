@@ -10,7 +10,7 @@ from typing import Final
 VETOES_PER_FOUNDER: Final = 3
 """The run stops after this many consecutive vetoes per founder, so that every leader has tried."""
 LATE_SLOTS_MAX: Final = 100
-"""How many more slots may time out in a row, since a lucky delay may still let one through."""
+"""How many further slots may time out in a row, since a lucky delay may still let one succeed."""
 
 
 class Status(StrEnum):
@@ -63,7 +63,7 @@ class Ending(StrEnum):
 
 
 WHOLE: Final[frozenset[str]] = frozenset(Ending) - {Ending.INTERRUPTED}
-"""The endings of a run that was not interrupted, which a replay reaches too."""
+"""Every `Ending` except INTERRUPTED. A replay of the run reaches the same ending."""
 
 
 @dataclass(frozen=True, slots=True)

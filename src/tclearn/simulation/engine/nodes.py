@@ -29,7 +29,7 @@ def configure_node(protocol: ProtocolSection, node: NodeId, trust: CompiledQuoru
 
 
 def agreement(protocol: ProtocolSection, node: NodeId, trust: CompiledQuorumSets) -> Restorable:
-    """The agreement machine that a scenario specifies for a full run."""
+    """Build a hospital's state machine for the scenario's consensus protocol, for a full run."""
     return protocol_kind(protocol.name, ledger=True).make(
         configure_node(protocol, node, trust), protocol.arguments
     )
@@ -38,7 +38,7 @@ def agreement(protocol: ProtocolSection, node: NodeId, trust: CompiledQuorumSets
 def build_judging_node(
     protocol: ProtocolSection, node: NodeId, trust: CompiledQuorumSets
 ) -> ValidatingNode:
-    """A hospital's consensus node: verdicts on the candidate, around an agreement."""
+    """Build a hospital's consensus node: its agreement protocol, wrapped in model validation."""
     timeouts = Timeouts(protocol.proposal_timeout_us, protocol.vote_timeout_us)
     return ValidatingNode(node, trust, timeouts, agreement(protocol, node, trust))
 

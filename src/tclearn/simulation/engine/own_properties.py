@@ -27,7 +27,7 @@ NOTES: Final[Mapping[str, str]] = {
     EXCUSED_STALL: "some runs stalled after an attacker voted twice; count both votes, and declare "
     "'terminates = True' to make this a violation",
 }
-"""The marks that refute nothing, with their explanations."""
+"""The marks that are only remarks and no violations, with their explanations."""
 
 _KIND: Final = "tclearn_property"
 """The attribute that marks a function as a property."""
@@ -84,12 +84,15 @@ def _truth(answer: object) -> bool | None:
 
 @dataclass(frozen=True, slots=True)
 class OwnProperties:
-    """The properties of a protocol; a built-in one has none."""
+    """The `@always` and `@sometimes` properties of a custom protocol; a built-in one has none."""
 
     declared: tuple[_Property, ...] = ()
 
     def observe(self, hospitals: Sequence[object], marks: Marks) -> Marks:
-        """Add the marks of a state, given the user's object of each honest hospital."""
+        """Return `marks` plus the invariants that fail now and the wanted states that are reached.
+
+        `hospitals` holds the custom protocol object of each honest hospital.
+        """
         new = [
             prop.mark
             for prop in self.declared
@@ -105,7 +108,10 @@ class OwnProperties:
         return next((f"the protocol's property {name} does not hold" for name in failed), None)
 
     def report(self, marks: Marks) -> dict[str, Any]:
-        """The marks as JSON: whether each property is met. Keys without content are omitted."""
+        """Return as JSON whether each property was met in a run, and which of `NOTES` apply.
+
+        Keys without content are omitted.
+        """
         properties: dict[str, dict[str, bool]] = {}
         for prop in self.declared:
             met = (prop.mark in marks) == (prop.kind == "sometimes")

@@ -77,7 +77,10 @@ _Versions = tuple[OwnStatement, ...]
 
 
 def build_contradiction_rule(protocol: Plugin) -> Rule:
-    """The rule for contradictions: the conventions for all protocols, and the protocol's own."""
+    """Return the test of whether two statements of one signer contradict each other.
+
+    It combines the general rule with the custom protocol's `contradicts`, if that exists.
+    """
     own_rule = getattr(protocol.made, "contradicts", None)
     if own_rule is None:
         return contradiction
@@ -252,7 +255,7 @@ class ProtocolPlugin:
                 refuse(f"expected what 'tclearn.protocols' has for 'step', found {output!r:.100}")
 
     def _find_persist_defect(self, name: object, statements: object) -> str | None:
-        """Why the write-ahead log cannot hold what a protocol asks for; None if it can."""
+        """Return why a custom protocol's `Persist` output is invalid; None if it is valid."""
         if not isinstance(name, str) or not _LOG_NAME.fullmatch(name):
             return f"expected a name of 1 to 63 ASCII characters to persist, found {name!r:.100}"
         if not isinstance(statements, Collection) or not all(
@@ -319,7 +322,7 @@ def _find_defect(message: OwnStatement, slot: int) -> str | None:
 
 
 def _timer_name(name: str) -> str:
-    """The name of a user's timer in the host."""
+    """Return a custom timer's name, prefixed if it could clash with a built-in timer."""
     return f"{_TIMER}{name}" if name.startswith(_RESERVED) else name
 
 

@@ -28,7 +28,7 @@ Turns = Literal["order", "lots"]
 
 @dataclass(frozen=True, slots=True)
 class ProtocolKind:
-    """The description of a protocol."""
+    """How to build a consensus protocol's state machine, and what the protocol guarantees."""
 
     make: Callable[[Me, Mapping[str, Any]], Restorable]
     """Makes the machine of a hospital, with the arguments that a scenario gives."""
@@ -49,7 +49,10 @@ class ProtocolKind:
 
 
 def _fit_scp_timeouts(me: Me) -> ScpTimeouts:
-    """A cap below the first timeout would end every ballot before its messages arrive."""
+    """Return SCP's timeouts, with a cap that is at least the first timeout.
+
+    A lower cap would end every ballot before its messages arrive.
+    """
     return ScpTimeouts(me.wait_us, me.wait_us, me.wait_us, me.wait_us, max(WAIT_US_MAX, me.wait_us))
 
 

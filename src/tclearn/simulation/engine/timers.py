@@ -9,7 +9,7 @@ Due = tuple[int, str]
 
 
 class Timers:
-    """Wakes a host in simulated time."""
+    """The named timers of one host, which expire in simulated time."""
 
     __slots__ = ("_clock", "_expire", "_number", "_running")
 

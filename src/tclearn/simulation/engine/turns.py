@@ -1,4 +1,4 @@
-"""The rule that proves a stall, in runs and in trials: only retransmissions remain.
+"""Detects that a full or consensus-only run has stalled: only retransmissions remain.
 
 If messages can be lost, hospitals retransmit until a slot is decided, and SCP draws leaders for
 ever. The rule counts *turns*: a turn ends when every message, timer and computation scheduled at
@@ -18,7 +18,10 @@ REST_US = 1_000_000
 
 
 class TurnCounter:
-    """Counts the turns since the last progress."""
+    """Detects a stall by counting the turns since the last progress.
+
+    A turn ends when all events that were scheduled at its start have happened.
+    """
 
     def __init__(self, clock: Clock, plan: RunPlan, overdue: OverdueWatch) -> None:
         """Watch a run or a trial from its start."""
@@ -32,7 +35,7 @@ class TurnCounter:
         """The number of turns that have begun since the last progress."""
 
     def restart(self) -> None:
-        """Count from the last progress."""
+        """Reset the count of turns, after the run has made progress."""
         self._quiet_count = 0
         asked_us = self._overdue.progress_us + self._overdue.interval_us
         self.turn_us = max(asked_us, self._clock.now_us + REST_US)

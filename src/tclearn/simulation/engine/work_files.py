@@ -43,7 +43,10 @@ _Part: TypeAlias = bytes | list[Digest]
 
 
 class WorkFiles:
-    """The kept results of a run, for one writer. Use as a context manager."""
+    """The on-disk cache of finished computations that a resumed run reuses.
+
+    It allows one writer. Use as a context manager.
+    """
 
     def __init__(
         self,
@@ -66,7 +69,7 @@ class WorkFiles:
         self._large: set[Digest] = set()
         """The large parts of all results."""
         self._added: set[Digest] = set()
-        """Those that no earlier attempt had."""
+        """The large parts that no earlier attempt had."""
         self._lock = threading.Lock()
         folder.mkdir(mode=0o700, exist_ok=True)
         log = folder / _LOG_FILE
@@ -131,7 +134,7 @@ class WorkFiles:
         return [name]
 
     def discard(self, name: Digest) -> None:
-        """Free a large part; the results that have it then count as missing."""
+        """Delete the file of this digest; cached results that include it count as missing."""
         remove = partial(remove_file, self._folder / name.hex())
         if name in self._added:
             remove()
@@ -143,18 +146,18 @@ class WorkFiles:
         return self._folder.absolute() / f"steps-{key.hex()}"
 
     def leave_to_blobs(self, name: Digest) -> None:
-        """Remove the copy of a file that the blobs now hold."""
+        """Remove the cache's copy of a file, because the run's blob store now holds it."""
         if name in self._large:
             remove_file(self._folder / name.hex())
 
     def take_from_blobs(self, name: Digest) -> None:
-        """Copy a file that the blobs are about to remove, if a result needs it."""
+        """Copy a blob into the cache before the blob store removes it, if a result needs it."""
         if name in self._large:
             with self._lock, suppress(BlobError):
                 self._put(self._open_blobs().get(name))
 
     def discard_new(self) -> None:
-        """Remove the results of this attempt, which would make later ones fail in the same way."""
+        """Remove this attempt's cached results, which would make later attempts fail too."""
         with self._lock:
             if self._log is not None:
                 os.ftruncate(self._log, self._earlier_bytes)

@@ -35,7 +35,7 @@ class AccessLink:
     def book(
         self, now_us: int, ready_us: float, size_bytes: float, cutoff_us: float = inf
     ) -> tuple[float, float]:
-        """Book the link from `ready_us` on, and return when the first and the last bit pass.
+        """Reserve the link for a transfer from `ready_us`; return when its first and last bit pass.
 
         A transfer that would end after `cutoff_us` occupies the link only until then.
         """

@@ -38,7 +38,7 @@ _SECOND_US: Final = 1_000_000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkBounds:
-    """The worst of each property over all routes, after the stabilisation time."""
+    """Worst-case latency, bandwidth and loss over all routes, once the network has stabilised."""
 
     mean_us: int
     """The mean latency."""

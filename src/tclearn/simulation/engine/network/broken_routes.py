@@ -14,7 +14,7 @@ from .topology import Link, is_dead
 
 
 class BrokenRoutes:
-    """Tells an observer whom a hospital cannot hear, although no fault names the two."""
+    """Finds the routes that a dead link or a crashed relay breaks, to explain lost rounds."""
 
     def __init__(self, links: Links) -> None:
         graph = links.graph

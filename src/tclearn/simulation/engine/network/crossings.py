@@ -25,7 +25,7 @@ def find_crossings(
     fault: Partition | Firewall,
     crashes: Sequence[Crash],
 ) -> Iterator[tuple[str, str, Link]]:
-    """Yield each sender and receiver that a fault leaves alone, with a cut link of their route.
+    """Yield (sender, receiver, link) where an unaffected pair is routed over a link that is cut.
 
     `crashes` are those that take a relay down.
     """

@@ -68,7 +68,7 @@ class Detours:
                 yield period.routes.between(sender, receiver)
 
     def partitions(self, instances: Sequence[str]) -> tuple[Partition, ...]:
-        """Return the times in which the crashes separate running hospitals, for some instances."""
+        """Return the partitions of `instances` that arise while crashed hospitals relay nothing."""
         return tuple(
             Partition.model_construct(
                 kind="partition",

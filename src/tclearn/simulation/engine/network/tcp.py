@@ -58,18 +58,18 @@ class Connection:
         self.restart(-inf)
 
     def restart(self, time_us: float) -> None:
-        """Begin anew at some time, with nothing left to send."""
+        """Reset the connection to its initial window at `time_us`, with nothing left to send."""
         self._window = self._window_min
         """The segments that the current flight may have."""
         self._used = 0
-        """The segments that it has."""
+        """The segments that the current flight has so far."""
         self._flight_us = time_us
-        """When it began."""
+        """When the current flight began."""
         self.busy_until_us = time_us
         """When the last bit so far leaves the sender, who keeps this up to date."""
 
     def split(self, ready_us: float, size_bytes: int) -> list[tuple[float, int]]:
-        """Divide a message into flights: the time from which each may leave, and its wire bytes."""
+        """Split a message into flights (one per round trip), as (earliest start, wire bytes)."""
         if ready_us >= self._flight_us + (self._round_trip_us if self._used else 0):
             self._begin_flight(ready_us)
             idle_us = ready_us - self.busy_until_us

@@ -1,6 +1,7 @@
-"""The time that its size adds to a message: TCP's window, the uplink, the route and the downlink.
+"""Computes a message's transfer time from TCP's window, the uplink, the route and the downlink.
 
-A message travels in flights. Without TCP, the whole message is one flight.
+A message travels in *flights*: the bursts that TCP sends, one per round trip. Without TCP, the
+whole message is one flight.
 """
 
 from collections.abc import Sequence
