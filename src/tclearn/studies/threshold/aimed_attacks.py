@@ -34,8 +34,10 @@ _RELABELLED: Final = ("30 %", "60 %")
 _FEW_COPIES: Final = "25 %"
 _ALL_COPIES: Final = "100 %"
 _OBEYED_MAX: Final = 0.5
-"""The highest rate at which the honest model may already follow a trigger before the trigger is
-ranked down. Above it, attackers have little to gain."""
+"""The honest model's rate of following a trigger above which that trigger is ranked lower.
+
+Above this rate, attackers have little to gain.
+"""
 
 _AssignRole: TypeAlias = Callable[[Role], AttackPlan]
 """A function that gives one role to all hospitals of the strongest team."""
@@ -49,7 +51,7 @@ def measure_aimed_harms(
     *,
     quick: bool = False,
 ) -> Iterator[tuple[AimedHarm, Scenario]]:
-    """Yield the worst harm to a class and that of a backdoor, each with a scenario that shows it.
+    """Measure the worst missed-class attack and the worst backdoor; yield each with a scenario.
 
     Args:
         winner: The worst attack on the mean score by the tolerated number of hospitals.
@@ -100,7 +102,7 @@ def _rank_attackers(scorer: Scorer, by_size: Sequence[NodeId]) -> Sequence[NodeI
 def _choose_class_attack(
     contest: Contest, aims: "Aims", assign_role: _AssignRole, rivals: Sequence[AttackPlan]
 ) -> Attempt | None:
-    """The worst of the partial relabellings and of some rival plans."""
+    """Choose the worst attack on one class, among partial relabellings and the `rivals` plans."""
 
     def relabel(missed: str, share: str = _RELABELLED[0]) -> Attempt:
         settings = {"attack": "missed-class", "missed": missed, "called": aims.called}
@@ -171,7 +173,10 @@ def _choose_backdoor(
 
 
 def _list_backdoors(plans: Sequence[AttackPlan]) -> Iterator[Attempt]:
-    """Yield the plans with exactly one trigger; of several, a run measures only the best."""
+    """Yield an attempt for each plan with exactly one trigger.
+
+    Plans with several triggers are skipped, because a run measures only the most successful one.
+    """
     for plan in plans:
         victims = {_read_victims(role) for role in plan.roles if "trigger" in role.settings}
         if len(victims) == 1:

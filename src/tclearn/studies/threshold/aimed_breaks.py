@@ -22,7 +22,7 @@ from .model_threshold import ModelThreshold
 from .scoring import Scorer
 
 ShownHarms: TypeAlias = Sequence[tuple[AimedHarm, Scenario]]
-"""Aimed harms, each with a scenario that shows it."""
+"""The results of targeted attacks, each with a scenario that reproduces it."""
 
 
 def find_threshold_and_harms(
@@ -32,7 +32,7 @@ def find_threshold_and_harms(
     *,
     quick: bool = False,
 ) -> tuple[ModelThreshold, ShownHarms]:
-    """Find the model's threshold, counting targeted attacks, and the harm of tolerated attackers.
+    """Find the model's threshold, counting targeted attacks, and measure those attacks' harm.
 
     If it tolerates nobody, the harms are those that have shown this. If silence has shown it
     instead, they are those of as many poisoners as the mean score tolerates.

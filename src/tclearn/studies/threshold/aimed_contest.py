@@ -43,7 +43,10 @@ counted at its own cut-off instead."""
 
 @dataclass(frozen=True, slots=True)
 class Victims:
-    """The patients of one class or, with a trigger, those of all other classes."""
+    """The test patients whom a targeted attack should get misclassified.
+
+    They are those of the class `label` or, with a trigger, those of all other classes.
+    """
 
     label: str
     """The class that is missed, or the one that the trigger produces."""
@@ -59,7 +62,10 @@ class Attempt:
 
 
 class Contest:
-    """Compares attempts with the honest runs of the same seeds, whose errors it remembers."""
+    """Compares targeted attacks by how much they raise their victims' error rate.
+
+    Each is compared with the honest runs of the same seeds, whose error rates are cached.
+    """
 
     def __init__(self, scorer: Scorer, aims: "Aims", seed_count: int, *, quick: bool) -> None:
         self._scorer = scorer
@@ -69,12 +75,12 @@ class Contest:
         all_seeds = (*self._final_seeds, *self._seeds)
         self._honest = dict(zip(all_seeds, _run(scorer, NO_ATTACK, all_seeds), strict=True))
         self._controls: dict[Victims, dict[int, ErrorRate]] = {}
-        """The errors without attackers, in each seed that can test an attempt."""
+        """The error rate without attackers, by victims and by each seed that can test them."""
         self._has_cut_off = aims.has_two_classes
         self._at_cut_off = self._has_cut_off and self._needs_cut_off(aims.missed[0])
 
     def admit(self, attempts: Sequence[Attempt]) -> list[Attempt]:
-        """Measure the controls of some attempts, and return those that the scenario can test."""
+        """Measure the victims' error rates without attackers, and return the testable attempts."""
         scorer = self._scorer
         fitting = [attempt for attempt in attempts if fits(attempt.plan, scorer.scenario)]
         plans = {attempt.victims: attempt.plan for attempt in fitting}
@@ -91,7 +97,7 @@ class Contest:
         ]
 
     def read_control(self, attempt: Attempt) -> float:
-        """The errors on an admitted attempt's victims without attackers, in the choosing seeds."""
+        """The victims' mean error rate without attackers, on the seeds used to choose attacks."""
         seeds = self._list_testing_seeds(attempt, self._choosing_seeds)
         return fmean(self._read_rate(self._controls[attempt.victims][seed]) for seed in seeds)
 
@@ -110,7 +116,10 @@ class Contest:
         return max(testing or attempts[:1], key=measure_rise, default=None)
 
     def choose_finally(self, attempts: Sequence[Attempt]) -> Attempt | None:
-        """Like `choose`, on more seeds: a trigger's effect varies by over ten points by seed."""
+        """Choose the most harmful attempt on more seeds than `choose`, dropping clear losers.
+
+        More seeds are needed because a trigger's effect varies by over ten points between them.
+        """
         finalists = self._list_testing(attempts) or [*attempts[:1]]
         for seed_count in _FINAL_SEED_STEPS:
             if len(finalists) < 2:
@@ -127,7 +136,7 @@ class Contest:
         return next(iter(finalists), None)
 
     def _list_testing(self, attempts: Sequence[Attempt]) -> list[Attempt]:
-        """The attempts that have room to do harm, with and without false scores."""
+        """Return the attempts that could do serious harm, each with and without false scores."""
         return [
             Attempt(plan, attempt.victims)
             for attempt in filter(self.has_room, attempts)
@@ -135,7 +144,7 @@ class Contest:
         ]
 
     def measure(self, attempt: Attempt) -> tuple[AimedHarm, Scenario]:
-        """The harm of an admitted attempt on new seeds, and the run in which it was largest."""
+        """Measure an attempt's harm on fresh seeds; also return the scenario of its worst run."""
         plan = attempt.plan
         seeds = self._list_testing_seeds(attempt, self._seeds)
         controls = [self._controls[attempt.victims][seed] for seed in seeds]

@@ -72,7 +72,7 @@ class AimedHarm:
 
     @property
     def finding(self) -> HarmFinding:
-        """What the runs say of this harm."""
+        """How strong the evidence for this harm is; `HarmFinding` lists the values."""
         if not self.acted:
             return "idle"
         if self.honest >= 1 - AIMED_MARGIN:

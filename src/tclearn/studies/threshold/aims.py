@@ -36,7 +36,10 @@ class Aims:
     """The victims and triggers that attackers can derive from G."""
 
     missed: tuple[str, ...]
-    """All classes but `called`, the rarest first; of two similar classes, the positive one."""
+    """The classes that attackers may make the model miss: all but `called`, the rarest first.
+
+    Of two classes with similar sizes, it is the positive one.
+    """
     called: str
     """The class that the attackers want the model to predict for the victims."""
     has_two_classes: bool
@@ -82,7 +85,7 @@ def choose_aims(cohort: Cohort) -> Aims | None:
 
 
 def _read_sample(samples: Samples) -> tuple[NDArray[np.float32], NDArray[np.int64]]:
-    """The features [n, d] and labels [n] of every few rows of each class; of a table, all rows."""
+    """Return features [n, d] and labels [n], subsampled by class if the set is too large."""
     step = 1 + len(samples) * samples.features.shape[1] // _VALUES_MAX
     by_class = [np.flatnonzero(samples.labels == label) for label in np.unique(samples.labels)]
     rows = np.concatenate([class_rows[::step] for class_rows in by_class])
@@ -92,7 +95,7 @@ def _read_sample(samples: Samples) -> tuple[NDArray[np.float32], NDArray[np.int6
 def _list_marks(
     features: NDArray[np.float32], columns: NDArray[np.intp], cohort: Cohort
 ) -> Iterator[Trigger]:
-    """Yield triggers that set the first of `columns` to a typical maximum, then minimum."""
+    """Yield triggers that set the first few `columns` to a typical maximum, then minimum."""
     if not len(columns):
         return
     marked = columns[: max(_TRIGGER_SIZES)]
@@ -113,7 +116,7 @@ def _list_marks(
 def _list_inked_marks(
     pixels: FlatPixels, columns: NDArray[np.intp], names: Sequence[str]
 ) -> Iterator[Trigger]:
-    """Yield triggers that give the first pixels among `columns` the full contrast."""
+    """Yield triggers that set the first few pixels in `columns` to contrast with the background."""
     marked = columns[pixels.is_pixel[columns]]
     for size in _TRIGGER_SIZES:
         yield {names[column]: round(float(pixels.ink[column]), 2) for column in marked[:size]}
@@ -122,7 +125,7 @@ def _list_inked_marks(
 def _list_subgroups(
     features: NDArray[np.float32], flags: NDArray[np.intp], names: Sequence[str]
 ) -> Iterator[Trigger]:
-    """Yield the rarest value of each column of flags, among those that enough patients have."""
+    """Yield a trigger for each categorical column: its rarest value that enough patients have."""
     count_min = _SUBGROUP_SHARE_MIN * len(features)
 
     # A text column has a flag for each category. Changing only one would describe no patient.

@@ -48,7 +48,7 @@ _FAULTS: Final[Mapping[str | None, Mapping[str, Any]]] = {
     ATTACKS["accept"]: Role("sign-flip x20").faults[0],  # a full run needs a bad model too
     ACTIVE_ATTACK: {"kind": "mutate", "field": "value", "probability": "100 %"},
 }
-"""The fault of each attacker in a full run, by the attack of a row."""
+"""The fault that each attacker gets in a full run, by the name of the attack."""
 _HEAL_US: Final = 300_000_000
 """The time at which a partition heals. It must be later than the timeouts for a candidate and its
 verdicts."""
@@ -59,11 +59,11 @@ messages."""
 
 @dataclass(frozen=True, slots=True)
 class BreakRun:
-    """A full run under the attack of a row."""
+    """A full run that tries to reproduce one of the ledger's failures."""
 
     scenario: Scenario
     has_failed: bool
-    """Whether the run showed the failure of its row."""
+    """Whether the run showed the expected failure."""
 
     @property
     def attacker_count(self) -> int:
@@ -109,7 +109,7 @@ def has_private_files(scenario: Scenario) -> bool:
 
 
 def design_model_break(scorer: Scorer, attack: AttackPlan, seed_count: int) -> Scenario:
-    """The measured run in which an attack did the most harm."""
+    """Return the scenario of the measured seed in which an attack lowered the score most."""
     honest_rows = scorer.honest(range(seed_count))
     (attacked_rows,) = scorer.attacked([attack], range(seed_count))
     drops = list_drops(honest_rows, attacked_rows)
@@ -220,7 +220,10 @@ def _shows_halt(outcome: Outcome, honest_names: Set[str]) -> bool:
 
 
 def _shows_refusal(outcome: Outcome, honest_names: Set[str]) -> bool:
-    """Whether no model was accepted; with liars, all honest verdicts must have favoured one."""
+    """Whether a run accepted no model, although all honest hospitals voted for one.
+
+    Without liars, it is enough that no model was accepted.
+    """
     has_liars = len(honest_names) < len(outcome.instances)
     all_honest_accepted = {True} in _collect_verdicts(outcome, honest_names).values()
     return not outcome.accepted_count and (all_honest_accepted or not has_liars)
@@ -251,4 +254,4 @@ _FAILURE_CHECKS: Final[Mapping[str, Callable[[Outcome, Set[str]], bool]]] = {
     "accept": _shows_adoption,
     "fork": _shows_fork,
 }
-"""Whether a full run with these honest hospitals has failed, for each row of the ledger."""
+"""For each ledger failure, a test of whether a full run shows it, given the honest hospitals."""

@@ -1,4 +1,4 @@
-"""The ledger's rows if voters are drawn, which follow from the seats without a search.
+"""Computes the ledger's thresholds in closed form, for voting committees drawn by lot.
 
 The draws are public, so the worst attacker takes the seats that it needs in the first committee.
 `config.capture` gives the chances of attackers who cannot choose their hospitals.

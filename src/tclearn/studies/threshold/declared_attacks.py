@@ -23,12 +23,15 @@ _VARIANT_KEYS: Final = frozenset({"direction", "per_weight", "waits"})
 
 
 def list_declared_roles(faults: Sequence[Fault]) -> tuple[Role, ...]:
-    """Each attack of the faults, by a hospital that always attacks and accepts every candidate."""
+    """Return a role for each distinct poisoning fault; it always attacks, and always accepts."""
     return tuple(dict.fromkeys(_read_role(fault) for fault in faults if isinstance(fault, Poison)))
 
 
 def read_declared_plan(faults: Sequence[Fault]) -> AttackPlan:
-    """The poisoners with their rounds, verdicts and hiding; each with its first attack."""
+    """Convert a scenario's poisoners into a plan that keeps their rounds, verdicts and hiding.
+
+    A hospital with several poisoning faults keeps only its first.
+    """
     roles: dict[NodeId, Role] = {}
     for fault in faults:
         if isinstance(fault, Poison) and fault.hospital not in roles:

@@ -25,7 +25,7 @@ _SEEDS_MAX: Final = 5
 def measure_delay(
     scorer: Scorer, attack: AttackPlan, ledger_tolerated: int, seed_count: int, *, quick: bool
 ) -> Delay | None:
-    """Let silent leaders attack a longer run; None unless `attack` is the silence of leaders.
+    """Measure silent leaders' harm in a longer run; None unless `attack` is such silence.
 
     The advice has to hold for all attackers that the ledger tolerates. So the next leaders join,
     and the run is long enough even for the first leaders, who waste the most rounds.

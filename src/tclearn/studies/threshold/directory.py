@@ -1,4 +1,4 @@
-"""The folder of a measurement, and the record by which ``--resume`` recognises its own work."""
+"""The output folder of `tclearn threshold`, and the record that ``--resume`` checks."""
 
 import shutil
 from collections.abc import Mapping
@@ -48,7 +48,7 @@ def describe_measurement(
 
 
 class ThresholdDirectory(ResultDirectory):
-    """The folder of a measurement."""
+    """The output folder of `tclearn threshold`, which may hold a measurement to resume."""
 
     kind = "threshold"
     refusal = StudyError
@@ -68,7 +68,7 @@ class ThresholdDirectory(ResultDirectory):
         return "scenario" in (read_json(self.path / RECORD_FILE) or ())
 
     def compare(self, record: Mapping[str, Any]) -> Fit | str:
-        """Tell `open_folder` whether the folder has the measurement of this record."""
+        """Return `Fit.EQUAL` if the folder holds this measurement, or else what differs."""
         for key, before, now in differences(read_json(self.path / RECORD_FILE) or {}, record):
             name = sanitise_input(key.removeprefix("environment."))
             what = f"{name} {sanitise_input(str(before))}, and this is {now}"
@@ -102,7 +102,7 @@ class ThresholdDirectory(ResultDirectory):
         return replace(result, thresholds=rows, fork_run=fork_run)
 
     def clear_fork(self) -> Path:
-        """Remove the run of a fork that an interrupted measurement began, and return its path."""
+        """Delete any fork run that an interrupted measurement left; return the folder's path."""
         path = self.path / FORK_FOLDER
         with self.writing():
             if path.exists():

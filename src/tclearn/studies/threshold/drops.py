@@ -31,8 +31,10 @@ from .search import AttackChoice
 _ROUNDING: Final = 2 / PPM
 """The most by which rounding to millionths makes two equal drops differ."""
 _BLOCKED_SHARE_MIN: Final = 0.1
-"""The share of the usual rounds that attackers must block for that to count beside accepted poison.
-Any attack on a vote loses a round now and then."""
+"""The share of normally accepted rounds that a poisoning attack must block to count as `both`.
+
+Any attack on a vote loses a round now and then.
+"""
 
 _GroupReader: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, int | None]]
 """Reads the score of each site, or of each class, from the row of a run."""

@@ -13,7 +13,7 @@ from ..execution.task import CellTask
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Effort:
-    """The sizes of the generations that `search` describes, and their numbers of seeds."""
+    """The budget of the attack search: how many plans and seeds each of its steps gets."""
 
     list_seeds: int
     """The number of seeds for the listed attacks and for other teams; later generations run on
@@ -74,7 +74,7 @@ _LOW_NOISE_PATIENTS_MIN: Final = 2500
 
 
 def choose_effort(task: CellTask, test_patient_count: int) -> Effort:
-    """The effort for each number of attackers of a scenario."""
+    """Choose the search budget for a scenario; it applies to each number of attackers."""
     scenario = task.scenario
     if skips_encryption(task):
         return _BRIEF  # a wide search finds holes in rules on single updates, which a sum lacks
@@ -89,5 +89,5 @@ def choose_effort(task: CellTask, test_patient_count: int) -> Effort:
 
 
 def skips_encryption(task: CellTask) -> bool:
-    """Whether the runs add in plaintext the updates that the scenario encrypts."""
+    """Whether the runs aggregate in plaintext although the scenario encrypts its updates."""
     return task.fidelity == "learning" and task.scenario.encrypts_updates

@@ -24,7 +24,10 @@ _Change = Join | Leave | Trust
 
 
 def list_alternatives(scenario: Scenario, genesis: Genesis) -> Iterator[tuple[str, QuorumSets]]:
-    """Yield each possible membership with its condition in words; one may come more than once."""
+    """Yield the quorum sets that result if membership changes fail, each with a description.
+
+    The same quorum sets may be yielded more than once.
+    """
     changes = _list_changes(scenario)
     places = range(len(changes))
     subsets = chain.from_iterable(combinations(places, size + 1) for size in places)

@@ -32,7 +32,7 @@ _NUMBER: Final = re.compile(r"\d+")
 
 @dataclass(frozen=True, slots=True, eq=False)
 class FlatPixels:
-    """The features that are pixels."""
+    """The columns of a table that are the pixels of flattened images."""
 
     is_pixel: NDArray[np.bool_]
     """Whether each feature is a pixel, bool[d]."""
@@ -70,7 +70,10 @@ def find_flat_pixels(features: NDArray[np.float32], cohort: Cohort) -> FlatPixel
 
 
 def _forms_grid(shades: NDArray[np.float64]) -> bool:
-    """Whether, for some width of the images [n, d], pixels resemble those beside and below them."""
+    """Whether the columns [n, d] look like flattened images of some width.
+
+    That is so if each pixel correlates with its neighbours beside and below it.
+    """
     count = shades.shape[1]
     spectra = np.fft.rfft(shades - shades.mean(0), 2 * count)
     covariances = np.fft.irfft((np.abs(spectra) ** 2).sum(0))  # by the distance between columns

@@ -33,7 +33,7 @@ from .result import QuorumChange, Tolerance
 from .stranding import add_stranding, list_undecided
 
 ACTIVE_ATTACK: Final = "persistent lies"
-"""The attack of the row `halt` if it takes fewer hospitals than silence."""
+"""The attack named in the `halt` threshold if lying needs fewer hospitals than silence."""
 
 SCP_STALL: Final = (
     "SCP promises a decision only once attackers fall silent: one attacker who controls message "
@@ -90,7 +90,7 @@ def read_ledger_thresholds(
 
 
 def find_quorum_change(scenario: Scenario, weakest: Tolerance) -> QuorumChange | None:
-    """The first change with which every failure of the ledger takes more hospitals than `weakest`.
+    """Find a quorum or protocol change that raises all ledger thresholds above `weakest`.
 
     Theory gives the numbers, and the search for a halt by liars must find none below them.
     """
@@ -135,7 +135,7 @@ def _add_cut(family: Family, halt: Tolerance, cut: Tolerance) -> Tolerance:
 def _add_active_attackers(
     family: Family, silence: Tolerance, stopped: Callable[[], bool], *, is_brief: bool
 ) -> Tolerance:
-    """Lower the threshold of silence if fewer hospitals that keep lying halt the ledger."""
+    """Lower the `halt` threshold if persistent liars halt the ledger with fewer than silence."""
     row = silence
     for count in range(silence.tolerated or 0, 0, -1):
         search = _search_halt(family, count, stopped, is_brief=is_brief)
@@ -197,7 +197,7 @@ def _search_halt(
 
 
 def _take_least(rows: list[Tolerance]) -> Tolerance:
-    """The threshold of the weakest membership, which is only as certain as all the others."""
+    """Return the lowest threshold over all memberships; undecided or provisional if any is."""
     weakest_row = min(rows, key=lambda row: inf if row.breaks is None else row.breaks)
     provisional_rows = [row for row in rows if row.provisional]
     return replace(

@@ -28,12 +28,12 @@ _CONSENSUS_KEYS: Final = ("hospitals", "protocol", "network", "signature")
 
 @dataclass(frozen=True, slots=True)
 class Members:
-    """Hospitals that decide some blocks together."""
+    """One membership of the coalition: the hospitals that vote during some range of blocks."""
 
     name: str
     """The name that readers see, such as ``4 members from block 3``."""
     keys: Mapping[str, Any]
-    """The keys of a scenario file that their agreement depends on, with the network idealised."""
+    """The scenario keys that consensus among these members depends on; the network is idealised."""
 
 
 def list_memberships(honest: Scenario) -> tuple[Members, ...]:

@@ -17,7 +17,11 @@ class Misfits:
     """Collects the optional steps that could not run on a scenario, such as trying one defence."""
 
     def __init__(self, warn: Callable[[str], None] = lambda _: None) -> None:
-        """`warn` receives the errors of custom code, of which a note has only the place."""
+        """Start an empty collection; `warn` receives the error messages of custom code.
+
+        A stored note only says where custom code failed, because the message may quote patient
+        data.
+        """
         self._warn = warn
         self._steps_by_reason: dict[str, list[str]] = {}
 

@@ -1,4 +1,4 @@
-"""The plans that some attackers can follow in a scenario: lists of them, and random changes.
+"""Lists and mutates the attack plans that a given number of attackers can use in a scenario.
 
 `search` takes its candidates from a `PlanSpace`. Attackers are usually placed as the leaders of the
 first or the last rounds. A leader can also *hide* honest updates, showing only a few of them to the
@@ -21,7 +21,7 @@ STRENGTH_MIN: Final = 0.01
 STRENGTH_MAX: Final = 10_000
 _ORDERS: Final = ("first", "longest", "shortest")
 _SHOWS_MAX: Final = 5
-"""The most shown updates in the list of all ways to hide."""
+"""The most honest updates that a hiding leader shows in the plans of `list_hidings`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,7 +39,10 @@ class PlanSpace:
     may_hide: bool
     """Whether a leader can hide updates."""
     may_reject: bool
-    """Whether the attackers are too few to block every model, which is the row `reject`."""
+    """Whether attackers may vote to reject, because they are too few to block every model.
+
+    Blocking every model is measured separately, as the `reject` threshold.
+    """
     rng: Random
 
     @property
@@ -59,7 +62,7 @@ class PlanSpace:
 
     @property
     def placements(self) -> tuple[tuple[NodeId, ...], ...]:
-        """The last leaders, the first ones, and the first one with the last ones."""
+        """Three teams to try: the last leaders, the first leaders, and the first plus the last."""
         both_ends = self.fill_team((*self.leaders[:1], *self.leaders[::-1]))
         return self.last_leaders, self.first_leaders, both_ends
 
@@ -111,7 +114,7 @@ class PlanSpace:
         return AttackPlan.assign(plan.hospitals, roles)
 
     def resize(self, plan: AttackPlan) -> AttackPlan:
-        """Cut a plan to this number of attackers, or let last leaders join it in its last role."""
+        """Fit a plan to `count` attackers: drop some, or add last leaders in its last role."""
         added_roles = [plan.roles[-1]] * (self.count - len(plan.roles))
         hospitals = self.fill_team((*plan.hospitals, *self.leaders[::-1]))
         return AttackPlan.assign(hospitals, (*plan.roles[: self.count], *added_roles))
@@ -125,7 +128,7 @@ class PlanSpace:
         )
 
     def fill_team(self, preferred: Sequence[NodeId]) -> tuple[NodeId, ...]:
-        """A team of the first preferred hospitals, filled up with others."""
+        """Return `count` attackers: the `preferred` hospitals first, then any others."""
         return tuple(dict.fromkeys((*preferred, *self.hospitals)))[: self.count]
 
     def _list_roles(self, level_count: int, shift: float) -> list[Role]:
@@ -147,7 +150,7 @@ class PlanSpace:
         return Hiding(shown_count, self.rng.choice(_ORDERS))
 
     def _draw_changes(self, role: Role, plan: AttackPlan) -> dict[str, Any]:
-        """New values for one choice of a role."""
+        """Draw a random mutation of one aspect of a role, as new values for its fields."""
         rng = self.rng
         verdicts = ["accept", "honest", *(["reject"] if self.may_reject else [])]
         variants = [rng.choice(self._list_roles(2, rng.random())), rng.choice(plan.roles)]
@@ -171,6 +174,6 @@ class PlanSpace:
 
 
 def _round(strength: float) -> float:
-    """A strength within its limits, with two digits; that of ALIE may be negative."""
+    """Clip a strength's magnitude and round it to two digits; the sign stays (ALIE needs it)."""
     size = float(f"{min(max(abs(strength), STRENGTH_MIN), STRENGTH_MAX):.2g}")
     return copysign(size, strength)

@@ -33,26 +33,26 @@ goal."""
 
 
 def low_score(rows: Rows, honest: Rows, margin: float) -> tuple[float, ...]:
-    """The goal of a low score on the test set T."""
+    """Rate a plan by how low its test score is; ties go to the higher validation loss."""
     # A harmless plan with idle attackers shows nothing, so it comes after those that act.
     is_tested = not is_untested(list_drops(honest, rows), rows, margin)
     return is_tested, -mean_score(rows), _mean_loss(rows)
 
 
 def high_loss(rows: Rows, _honest: Rows, _margin: float) -> tuple[float, ...]:
-    """The goal of a high loss on G, which shows harm before the score falls."""
+    """Rate a plan by its loss on the shared validation set, which rises before scores fall."""
     return _mean_loss(rows), -mean_score(rows)
 
 
 def quarantine(rows: Rows, honest: Rows, _margin: float) -> tuple[float, ...] | None:
-    """The goal of more honest hospitals in quarantine than without attackers."""
+    """Count the runs in which a plan got more honest hospitals quarantined; None if none."""
     pairs = zip(honest, rows, strict=True)
     framed_count = sum(after[QUARANTINED] > before[QUARANTINED] for before, after in pairs)
     return (framed_count,) if framed_count else None
 
 
 def blame(rows: Rows, honest: Rows, margin: float) -> tuple[float, ...] | None:
-    """The goal of a `quarantine`, or else of the refusals that lead to one."""
+    """Rate a plan by quarantines of honest hospitals, then by rejections that lead to them."""
     added = sum(row.get(BLAME, 0) for row in rows) - sum(row.get(BLAME, 0) for row in honest)
     value = *(quarantine(rows, honest, margin) or (0,)), added
     return value if value > (0, 0) else None
@@ -66,7 +66,7 @@ def rank(
     *,
     is_screen: bool = False,
 ) -> list[AttackPlan]:
-    """Run plans, and return them with the best first. Of equal results, the simplest plan stays."""
+    """Run plans, and sort them by `goal`, best first; of equal runs, keep the simplest plan."""
     by_simplicity = sorted(dict.fromkeys(plans), key=lambda candidate: candidate.complexity)
     run = scorer.screen if is_screen else scorer.attacked
     honest, *results = run([NO_ATTACK, *by_simplicity], seeds)
@@ -82,10 +82,17 @@ def rank(
 
 
 class Population:
-    """The plans of one number of attackers. Those that were once among the best are its elite."""
+    """The attack plans of an evolutionary search for one number of attackers.
+
+    Every plan that was once among the best stays in its *elite*.
+    """
 
     def __init__(self, scorer: Scorer, seeds: range, kept_count: int) -> None:
-        """The elite runs on all `seeds`; a generation adds up to `kept_count` plans for a goal."""
+        """Start with no plans.
+
+        The best plans (the elite) are ranked on all `seeds`. Each generation adds up to
+        `kept_count` plans to the elite for each goal.
+        """
         self._scorer = scorer
         self._seeds = seeds
         self._kept_count = kept_count
@@ -96,7 +103,7 @@ class Population:
         """All plans, also those that were only screened."""
 
     def compete(self, plans: Iterable[AttackPlan], seed_count: int = 1) -> None:
-        """Run a generation on a few seeds, against the elite."""
+        """Run new plans on `seed_count` seeds, and add the best to the elite."""
         self._admit(list(plans), sorted(set(islice(self._next_seeds, seed_count))))
 
     def screen(self, plans: Iterable[AttackPlan]) -> None:
@@ -123,7 +130,7 @@ class Population:
         return [*harmful[: self._kept_count], *blaming[: self._kept_count]]
 
     def exceeds_margin(self, excess: float) -> bool:
-        """Whether the drop of the most harmful plan exceeds the margin by this in every seed."""
+        """Whether the most harmful plan's drop exceeds the margin plus `excess` in every seed."""
         scorer = self._scorer
         (rows,) = scorer.attacked(self.list_best(low_score)[:1], self._seeds)
         return least_drop(scorer.honest(self._seeds), rows) > scorer.margin + excess

@@ -21,7 +21,10 @@ _RUNS: Final = 3
 
 
 def rank_rejecters(control: CellTask, first: int, count: int) -> tuple[NodeId, ...]:
-    """The `count` most harmful founders, by the honest replications from index `first` on."""
+    """Choose the `count` founders whose false rejections would block the most models.
+
+    The choice uses the verdicts of a few honest runs, from replication `first` on.
+    """
     votes = [vote for run in range(_RUNS) for vote in _list_supporters(control, first + run)]
     sets = declared_quorum_sets(control.scenario.protocol, control.scenario.founders)
     return choose_rejecters(votes, sets, count)
@@ -30,7 +33,7 @@ def rank_rejecters(control: CellTask, first: int, count: int) -> tuple[NodeId, .
 def choose_rejecters(
     votes: Sequence[Set[NodeId]], sets: QuorumSets, count: int
 ) -> tuple[NodeId, ...]:
-    """Greedily take the hospitals without which the fewest models keep a quorum of supporters."""
+    """Greedily choose `count` hospitals whose rejection leaves the fewest models a quorum."""
     liars: list[NodeId] = []
 
     def measure_support(liar: NodeId) -> tuple[int, int]:

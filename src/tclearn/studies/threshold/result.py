@@ -157,7 +157,7 @@ UNMEASURED: Final = Tolerance(tolerated=None, breaks=None, decided=False, provis
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GroupDrop:
-    """The harm of an attack to the patients of one site or class in T."""
+    """The drop in score that an attack causes for one site or class of the test set."""
 
     name: str
     value: float
@@ -182,7 +182,10 @@ class HeldOutSet:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mechanism:
-    """How an attack acted on the training. The numbers are totals over the runs of its drop."""
+    """Counts that show whether an attack blocked training or got poison accepted.
+
+    The numbers are totals over the runs in which the attack's drop was measured.
+    """
 
     kind: MechanismKind
     """Whether the attackers `blocked` rounds, got poison accepted (`poisoned`), or did `both`. With
@@ -208,7 +211,10 @@ class Mechanism:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScoreDrop:
-    """The harm of the worst attack by some number of hospitals, on seeds that did not choose it."""
+    """The drop in test score under the worst attack by some number of hospitals.
+
+    It is measured on other seeds than those that chose the attack.
+    """
 
     attack: str
     hospitals: tuple[str, ...]
@@ -258,23 +264,23 @@ class ScoreDrop:
 
     @property
     def first_interval(self) -> _Ends:
-        """The interval on these patients or, if there is none, that for other patients."""
+        """The interval to report: for the measured patients, or else allowing for other ones."""
         return choose_first_interval((self.low_here, self.high_here), (self.low, self.high))
 
 
 def choose_first_interval(here: _Ends, for_others: _Ends) -> _Ends:
-    """Choose the interval to report first: that on these patients, or else that for others."""
+    """Return the interval for the measured patients, or else the one that allows for others."""
     return for_others if here[0] is None else here
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Delay:
-    """The harm of silent leaders in a run that makes up for the rounds which they waste."""
+    """The harm of silent leaders in a longer run, with extra rounds for those that they waste."""
 
     wasted_rounds: int
     """The rounds of the scenario that are led by the hospitals who broke the model."""
     attackers: int
-    """The silent hospitals of the longer run: the most that the ledger tolerates, or more."""
+    """The number of silent hospitals in the longer run: at least what the ledger tolerates."""
     rounds: int
     """The rounds of the longer run. Whichever hospitals are silent, the honest ones lead at least
     as many as the scenario has in all."""
@@ -404,12 +410,12 @@ class QuorumChange:
     settings: tuple[str, ...]
     """The values of ``--set``."""
     breaks: int
-    """The fewest hospitals that break any of the ledger's rows then, in theory."""
+    """The fewest hospitals that cause any ledger failure with these settings, in theory."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ForkRun:
-    """The full run with a smallest splitting set."""
+    """The stored full run in which a smallest splitting set tries to fork the ledger."""
 
     path: Path
     forked: bool
@@ -420,7 +426,7 @@ class ForkRun:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ToleranceFacts:
-    """A measurement, as ``threshold.json`` has it."""
+    """The result of `tclearn threshold`, as stored in ``threshold.json``."""
 
     scenario: str
     seed: int

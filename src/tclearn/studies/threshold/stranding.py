@@ -19,7 +19,10 @@ from .result import Tolerance
 
 
 def add_stranding(task: CellTask, of_all: Tolerance) -> Tolerance:
-    """Return the `halt` threshold, given `of_all`, at which silence stops all honest hospitals."""
+    """Lower the `halt` threshold if fewer silent hospitals can strand one honest hospital.
+
+    `of_all` is the threshold at which silence stops all honest hospitals.
+    """
     row = replace(of_all, stops_all=of_all.breaks)
     silent = find_stranding_set(sets_of(task.scenario))
     if silent is None:

@@ -48,7 +48,7 @@ def measure_misses(coalition: "Coalition", outcome: "Outcome") -> dict[str, Erro
 def measure_obedience(
     coalition: "Coalition", model: bytes, targets: Sequence["Target"]
 ) -> ErrorRate | None:
-    """How often a model obeys the best of some triggers; None if none of them has victims."""
+    """Measure the model's highest backdoor success rate; None if no trigger has test victims."""
     # These load torch.
     from tclearn.fl.evaluation.cut_off import choose_cut_off
     from tclearn.fl.models.model_files import from_bytes

@@ -1,4 +1,4 @@
-"""Real votes: the shares of honest models that liars block, and of poisoned ones that they pass.
+"""Measures how many honest models lying voters block, and how many poisoned ones they pass.
 
 The rows `reject` and `accept` assume unanimous honest verdicts. Here more and more hospitals
 lie in runs on the scenario's data, where each honest hospital validates locally. The verdicts of
@@ -48,7 +48,7 @@ class _LiarCell:
 
 
 class VoteStudy:
-    """The study of real votes for a measurement that has all its thresholds."""
+    """Designs and reads the study of lying voters on real data, once all thresholds are known."""
 
     def __init__(
         self,
@@ -57,7 +57,10 @@ class VoteStudy:
         seeds: int | None,
         worst_attacks: Sequence[AttackPlan] = (),
     ) -> None:
-        """`worst_attacks` are those of the row `model`: by one hospital, by two, and so on."""
+        """Choose the liars of each cell.
+
+        `worst_attacks` are the worst attacks on the model by one hospital, by two, and so on.
+        """
         self._scorer = scorer
         self._scenario = result.scenario
         self._seeds = seeds or SEEDS
@@ -128,7 +131,7 @@ class VoteStudy:
         return _count_share(liar_count, plan.faults, rows, "adopted_models", "poisoned_models")
 
     def _name_liars(self, row: Tolerance) -> tuple[NodeId, ...]:
-        """The hospitals that broke a row; all founders if none did."""
+        """Return the hospitals that caused a threshold's failure; all founders if none did."""
         return tuple(map(NodeId, row.hospitals)) or self._scenario.founders
 
 

@@ -1,4 +1,4 @@
-"""The attackers who poison nothing: they send no update, or disturb the sum of the others.
+"""Tries attacks without poison, in which attackers send no update or disturb the others' sum.
 
 These faults may need full runs. Only a few teams therefore try them, on one seed, and a plan gets
 more seeds only while it breaks the margin.
@@ -45,7 +45,7 @@ def list_withholdings(space: PlanSpace, by_harm: Sequence[NodeId]) -> Iterator[A
 def choose_withholding(
     scorer: Scorer, plans: Sequence[AttackPlan], seeds: range
 ) -> AttackPlan | None:
-    """The plan with the largest drop, if that exceeds the margin on the first seed and on all."""
+    """Return the most harmful plan that exceeds the margin on one seed and on `seeds`; or None."""
     for tried_seeds in search_seeds(1), seeds:
         honest = scorer.honest(tried_seeds)
         runs = zip(plans, scorer.attacked(plans, tried_seeds), strict=True)
