@@ -1,4 +1,4 @@
-"""Fault bounds from the text of a scenario alone.
+"""Computes how many faulty hospitals a scenario tolerates from its quorum sets, without a run.
 
     formula    a quorum set as a threshold formula, with its closed forms
     search     brute force and an integer program, for quorum sets that differ

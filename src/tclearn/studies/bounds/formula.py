@@ -41,7 +41,7 @@ def without(formula: AtLeast, down: Set[str]) -> AtLeast:
 
 
 def overlap(formula: AtLeast) -> AtLeast:
-    """The formula of the sets in which two satisfying sets can intersect: 2q - k at each level."""
+    """Return the formula that the intersection of two satisfying sets meets: 2q - k per level."""
     threshold = max(0, 2 * formula.threshold - formula.size)
     return AtLeast(threshold, formula.members, tuple(map(overlap, formula.inner)))
 

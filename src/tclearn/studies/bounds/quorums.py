@@ -60,7 +60,7 @@ class Quorums:
 
     @property
     def has_equal_votes(self) -> bool:
-        """Whether only the number of hospitals makes a quorum."""
+        """Whether all hospitals share one plain quorum set of the form "any q of the n"."""
         common = self.common
         return common is not None and common == AtLeast(common.threshold, frozenset(self._trust))
 
@@ -85,7 +85,7 @@ class Quorums:
                 return self._leaves_two(len(faulty)) and satisfies(faulty, overlap(self.common))
 
     def share_that_can(self, power: Power, count: int) -> float | None:
-        """The share of all sets of `count` hospitals that have a power; None if too many to try."""
+        """The share of all sets of `count` hospitals that can do the attack; None if unknown."""
         if self.is_halted:
             return float(power in ("halt", "cut"))
         total = comb(len(self._trust), count)

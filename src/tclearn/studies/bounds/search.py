@@ -25,7 +25,7 @@ _OPTIMAL, _INFEASIBLE = 0, 2
 
 
 class Subsets:
-    """Every subset of a small coalition, as a bit mask."""
+    """Tests for splitting sets by brute force, with each subset of hospitals as a bit mask."""
 
     def __init__(self, trust: Mapping[str, AtLeast], *, deletion: bool) -> None:
         self._bits = {name: 1 << index for index, name in enumerate(trust)}
@@ -37,7 +37,7 @@ class Subsets:
         self._unsatisfied = self._all & ~satisfied
 
     def split_by(self, liars: Set[str]) -> bool:
-        """Whether these liars split the coalition."""
+        """Whether two quorums, each with an honest member, can intersect only in `liars`."""
         lying = sum(self._bits[liar] for liar in liars)
         excused = lying if self._deletion else 0
         is_quorum = (self._unsatisfied & ~excused == 0) & (self._all & ~lying != 0)

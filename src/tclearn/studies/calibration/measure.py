@@ -108,7 +108,7 @@ def _count_runs(
 
 
 def _count_on_inputs(code: Mapping[str, bytes], pins: Pins, scenario: Scenario) -> Counts:
-    """Count the verdicts of a run on the files with which the calibration began."""
+    """Run a scenario and count its verdicts, with input files pinned at the calibration's start."""
     code_read().update(code)
     with pinned_inputs(dict(pins)):
         return counted_verdicts(scenario)

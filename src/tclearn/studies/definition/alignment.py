@@ -1,4 +1,4 @@
-"""Keeps an axis from also changing a default that follows one of its keys.
+"""Gives all cells of a study the same defaults where an axis would turn one off in only some.
 
 A `bandwidth` removes the default uplink. If only some cells did so, an unlimited bandwidth would
 seem to slow a run down. `privacy` removes the local validation sets, so only its cells would train
@@ -18,14 +18,14 @@ from tclearn.config.user_code.plugin_refs import is_plugin
 
 
 class Follower(NamedTuple):
-    """A key whose `auto` is turned off by other keys."""
+    """A scenario key whose default (`auto`) is on, unless certain other keys are set."""
 
     path: tuple[str, str]
     off: object
-    """The value that turns it off."""
+    """The value that turns the key's feature off."""
     is_on: Callable[[Scenario], bool]
     list_uses: Callable[[Scenario], Iterable[object]] = lambda _: ()
-    """The settings of a scenario that act only while it is on."""
+    """Lists the settings of a scenario that have an effect only while the feature is on."""
 
     def is_left_open(self, document: Document) -> bool:
         """Whether a cell leaves the key to its default; an `auto` on an axis is a choice."""
@@ -45,7 +45,10 @@ def _list_uses_of_local_sets(scenario: Scenario) -> Iterator[object]:
 
 
 _TCP: Final = Follower(("network", "tcp"), False, lambda scenario: scenario.network.tcp)
-"""A stored study says `auto` although all its cells ran without TCP. A new one is refused."""
+"""TCP is aligned only in stored studies, which may say `auto` although no cell used TCP.
+
+A new study whose cells would differ in this way is refused.
+"""
 _FOLLOWERS: Final = (
     Follower(
         ("network", "uplink"),

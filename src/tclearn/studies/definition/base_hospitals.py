@@ -1,4 +1,4 @@
-"""Keeps what a base says about its hospitals, where a study's changes would silently lose it.
+"""Keeps a base scenario's references to hospitals valid when a study changes the hospitals.
 
 These are the only values that are derived from a base before the study changes it. They are decided
 for the whole study, because a stored study has one scenario for all its cells.
@@ -26,12 +26,12 @@ Settings: TypeAlias = Sequence[tuple[str, Any]]
 """The dotted keys that a study sets anywhere, each with one of its values."""
 
 _REGROUPING_KEYS: Final = ("global", "merge", "wards")
-"""The keys under `data` that make other hospitals of the same sites. The last hospital of a
-`by-site` base may then no longer exist, so `last` is left to each cell."""
+"""The keys under `data` that regroup the sites into different hospitals. The last hospital of a
+`by-site` base may then no longer exist, so each cell resolves `last` itself."""
 
 
 def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings) -> None:
-    """Write into a valid base with these hospitals what must outlast a study's settings."""
+    """Edit the base in place so that it means the same hospitals after the study's settings."""
     is_by_site = base.tree.get("hospitals") == BY_SITE
     changed = [value for value in _list_values(settings, "hospitals") if value != BY_SITE]
     lists = [
@@ -64,7 +64,7 @@ def keep_hospitals(base: Document, hospitals: Sequence[str], settings: Settings)
 def _resolve_selectors(
     base: Document, hospitals: Sequence[str], settings: Settings, lists: Sequence[Sequence[str]]
 ) -> None:
-    """Replace with names the selectors that a cell would take for another hospital, or for none.
+    """Replace selectors such as `last` with names, where a cell would resolve them wrongly.
 
     Args:
         lists: Each list of hospitals that the study sets.
@@ -87,7 +87,7 @@ def _resolve_selectors(
 
 
 def _copy_tag_entries(base: Document, hospitals: Sequence[str], settings: Settings) -> None:
-    """Give a hospital a copy of its tag's entry, if the study may change a part of it.
+    """Copy a tag's entry to a hospital with that tag, if the study edits the hospital's entry.
 
     All cells get the copy, so there is none if the study also changes the tag or its entry.
     """

@@ -20,7 +20,7 @@ _SELECTIONS: Final = ("where", "against")
 
 
 def resolve_plan(plan: StudyPlan, move: Callable[[str], str] = str) -> dict[str, Any]:
-    """Return a study with its defaults; `move` turns paths into those of copies."""
+    """Return the content of the stored ``study.yaml``; `move` maps a path to that of its copy."""
     tree: dict[str, Any] = _replace_paths(resolved(plan.file), move)
     for axis in plan.file.axes:
         tree["sweep"][axis.name] = _keep_labels(axis.name, axis.labels, tree["sweep"][axis.name])
@@ -61,7 +61,7 @@ def _keep_labels(axis: str, labels: Sequence[Label], values: Any) -> Any:
 def _narrow_claim(
     claim: Mapping[str, Any], axes: Mapping[str, Sequence[Label]]
 ) -> dict[str, Any] | None:
-    """Restrict the selections of an entry to the cells that exist; None if none does."""
+    """Restrict an entry's `where` selections to existing cells; None if one selects no cell."""
     narrowed = {}
     for key, value in claim.items():
         narrow = _narrow_where if key == "where" else _narrow_claim

@@ -86,7 +86,7 @@ def resolve_expectations(file: StudyFile, grid: Grid, axes: Axes) -> tuple[Claim
 
 
 def list_mistakes(claims: Sequence[Claim]) -> Iterator[Problem]:
-    """Yield the first mistake of each claim, as a warning that does not stop the study."""
+    """Yield a warning for each expectation that can never be met, or whose `of` has no effect."""
     for index, claim in enumerate(claims):
         expectation = claim.expectation
         if check := next((check for check in claim.checks if check.mistake), None):
@@ -128,7 +128,7 @@ def _list_checks(
 
 
 def _read(cell: Cell, of: str | None) -> Reading:
-    """The number that `of` names in a cell; without `of`, the answer to the cell's question."""
+    """Return a reference to a cell's measure `of`, or by default to its question's estimate."""
     question = cell.question
     name = FAILURES.get(of, of) if of else question.of
     measure = find_measure(name)

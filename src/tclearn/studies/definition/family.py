@@ -174,13 +174,13 @@ class Family:
 
     @property
     def searches(self) -> bool:
-        """Whether a search picks the numbers of faulty hospitals, and stops cells once decided."""
+        """Whether a threshold search picks the cells to run, and stops each once it is decided."""
         is_status = self.question.kind == "threshold" and self.question.margin_ppm is None
         return is_status and self.question.search != "every"
 
     @property
     def is_monotone(self) -> bool:
-        """Whether a property that some faulty hospitals break is known to break with more too."""
+        """Whether adding faulty hospitals is known never to restore a broken property."""
         fault = self.task.fault or {}
         if fault.get("kind") not in _MONOTONE_FAULTS.get(self.question.of, ()):
             return False
@@ -194,7 +194,7 @@ class Family:
 
 
 def fewest(level: float, error: float) -> int:
-    """The fewest replications that can decide a probe, if all have the same result."""
+    """Return the fewest runs, all with one outcome, that can show a rate above or below `level`."""
     count = 1
     while decide(count, count, level, error) is None and decide(0, count, level, error) is None:
         count += 1

@@ -24,7 +24,7 @@ from .fidelity import find_binding_key, list_measuring, list_possible
 from .plan import StudyPlan
 
 _PARTLY_IDLE: Final = "training.batch_size"
-"""This key still acts on baselines and times when a condition says that it has no effect."""
+"""A key that never counts as ineffective here, because it also affects baselines and times."""
 
 _CLOSEST_METRICS: Final = {
     "latency_us": "round_us",
@@ -40,7 +40,7 @@ _IdleKeys = dict[str, Condition]
 
 
 def check_axes(plan: StudyPlan) -> None:
-    """Refuse an axis with two values that no cell tells apart, unless a stored study has it.
+    """Refuse an axis if two of its values give identical runs, except in a stored study.
 
     Raises:
         StudyError: There is such an axis.
@@ -100,7 +100,10 @@ def _explain(
     other_values: Mapping[str, Any],
     conditions: Sequence[Condition],
 ) -> _IdleKeys:
-    """The idle keys, if two families differ in nothing else; otherwise none."""
+    """Return the ineffective keys in which two families differ, each with the reason.
+
+    The result is empty if the families also differ in anything that has an effect.
+    """
     scenarios = one.task.scenario, other.task.scenario
     # The files of a task follow from its keys.
     twin = replace(other.task, scenario=scenarios[0], code=one.task.code, inputs=one.task.inputs)
@@ -125,7 +128,7 @@ def _explain(
 
 
 def _advise(plan: StudyPlan, simulating: Sequence[str]) -> str:
-    """Name a fidelity that simulates the keys, or else a metric that such a fidelity has."""
+    """Suggest a fidelity from `simulating`, and another metric too if that fidelity needs one."""
     study, axes = plan.study, plan.file.axes
     possible = list_possible(study, axes, plan.families)
     if fidelity := next((name for name in simulating if name in possible), None):

@@ -76,7 +76,7 @@ ADVERSARIES: Final[tuple[BuiltInAdversary, ...]] = get_args(BuiltInAdversary)
 """The names of all built-in adversaries, which `adversaries: portfolio` selects."""
 
 SEARCHES: Final = frozenset({"exploration", "guided"})
-"""The adversaries that search schedules of their own, without the faults of the scenario."""
+"""The adversaries that search over message schedules, and ignore the scenario's faults."""
 
 Adversary: TypeAlias = or_plugin(ADVERSARIES, "an adversary")  # type: ignore[valid-type]
 
@@ -126,7 +126,7 @@ def _form_of_words(value: object) -> str:
 
 
 def _number_as_text(value: object) -> object:
-    """Keep the number of a hospital until a cell, which knows the hospitals, looks it up."""
+    """Convert a hospital's number to text; each cell later resolves it to one of its hospitals."""
     return str(value) if isinstance(value, int) else value
 
 

@@ -64,7 +64,7 @@ def _group_by_family(cells: Sequence[Cell]) -> list[list[Cell]]:
 
 
 def _locate(cell: Cell, ignored: Selection) -> tuple[object, ...]:
-    """The place of a cell's family on the axes that are not ignored."""
+    """Return a cell's axis values as a key, without `faulty` and the `ignored` axes."""
     labels = cell.axes.items()
     return tuple(repr(label) for axis, label in labels if axis not in (FAULTY_AXIS, *ignored))
 

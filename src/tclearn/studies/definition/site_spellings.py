@@ -1,4 +1,4 @@
-"""Lets a stored study do without the spellings of its sites.
+"""Replaces the names of sites with those of their hospitals, so that a study can be stored.
 
 The hospital of a site such as "Αθήνα" is `site-1`, which only `hospitals: by-site` can tell. A cell
 that lists its hospitals learns that from the study's base, and a stored study has no base.
@@ -23,7 +23,10 @@ from .axes import format_label, list_settings, read_axes
 def replace_site_spellings(
     scenario: dict[str, Any], sweep: dict[str, Any], sites: Mapping[str, str]
 ) -> None:
-    """Name the sites that some cell lists as hospitals, in a study's scenario and on its axes."""
+    """Replace site names with hospital names in a study's scenario and axes, in place.
+
+    Only the sites whose hospitals some cell lists under `hospitals` are replaced.
+    """
     axes = read_axes(sweep)
     lists = [setting.value for setting in list_settings(axes) if setting.path == "hospitals"]
     listed = {
@@ -44,7 +47,7 @@ def replace_site_spellings(
 
 
 def name_sites(scenario: Mapping[str, Any]) -> dict[str, str]:
-    """Read the hospital of each site from the data, for a study that has stored the spellings."""
+    """Map each site to its hospital by reading the data, for stored studies that name sites."""
     document = Document("", {**deepcopy(dict(scenario)), "hospitals": BY_SITE})
     if find(scenario, ("data", "site")) or isinstance(find(scenario, ("data", "source")), dict):
         with suppress(ScenarioError, FlError):  # the cells that need these data report it

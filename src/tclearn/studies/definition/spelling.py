@@ -19,7 +19,7 @@ from .schema import SCENARIO_KEYS, STUDY_SECTIONS, Study
 
 
 def spell_out_study(document: Document, grammar: JsonSchema) -> None:
-    """Give the keys and values of a study their full spelling, in place.
+    """Expand the shorthand keys and values of a study into their full forms, in place.
 
     Raises:
         ScenarioError: Two spellings set one key.

@@ -92,7 +92,7 @@ def family_theory(family: Family) -> ThresholdBracket | None:
 
 
 def predict_cell(cell: Cell) -> float | None:
-    """The rate of a cell's status, or the mean of a price; None where theory has none."""
+    """Return theory's prediction of a cell's rate or mean attack price; None if there is none."""
     if cell.question.of in PRICED:
         return _predict_price(cell.task, cell.question.of)
     rate = predict_survival(cell)
@@ -171,7 +171,10 @@ def _find_proposers(scenario: Scenario) -> dict[int, NodeId]:
 
 
 def _heal_network(task: CellTask, of: str) -> Scenario:
-    """The scenario as theory sees it: a deadline in timeouts does not count the time before GST."""
+    """Return the scenario without its unstable period before GST, where theory can ignore it.
+
+    That requires `spare_timeouts`, whose deadline only counts the time after GST.
+    """
     scenario = task.scenario
     if task.spare_timeouts is None or scenario.network.gst_us is None:
         return scenario
@@ -206,7 +209,7 @@ def _locate(rate: _Rate, level: float, first: int, last: int) -> ThresholdBracke
 
 
 def _has_theory(task: CellTask, question: Question) -> bool:
-    """Whether the runs of a task, as its question counts them, are those that theory describes."""
+    """Whether the theoretical predictions apply to this task and question."""
     if task.fidelity != "protocol":
         return False
     if task.fault is None:
@@ -290,7 +293,10 @@ def _count_corrupted_in_time(task: CellTask, count: int) -> int:
 
 
 def _predict_price(task: CellTask, of: str) -> float | None:
-    """The price of a split by its closed form: m = 2q - n are bribed, and all are convicted."""
+    """Predict the cost of a fork, or the deposit that deters it; None if theory does not apply.
+
+    The closed form assumes that m = 2q - n hospitals are bribed, and that all are convicted.
+    """
     utilities = task.incentives
     quorums = _running_quorums(task.scenario)
     is_split = (task.fault or {}).get("kind") == SPLIT and not (task.by or task.chance)
@@ -392,7 +398,7 @@ def _predict_agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
 def _find_rule(
     scenario: Scenario, of: str, quorums: Quorums, fault: Fault, verdicts: Verdicts
 ) -> _Rule | None:
-    """The rule by which faulty hospitals break a property."""
+    """Return what faulty hospitals must achieve to break property `of`; None without a theory."""
     wanted = _find_common_verdicts(scenario, verdicts)
     if wanted is None:
         return None  # honest hospitals judge by chance
@@ -422,7 +428,7 @@ def _find_rule(
 
 
 def _find_poison_rule(scenario: Scenario, fault: Poison, verdicts: Verdicts) -> _Rule | None:
-    """The rule by which poisoners vote their model in, if every honest hospital rejects it."""
+    """Return the condition for poisoners to outvote the honest ones; None if it doesn't apply."""
     if not fault.accepts or verdicts != _CERTAIN:
         return None
     if any(isinstance(scenario_fault, Poison) for scenario_fault in scenario.faults):
@@ -464,7 +470,7 @@ def _predict_random_placement(rule: _Rule, quorums: Quorums, faulty: int) -> flo
 
 
 def _predict_blind_placement(rule: _Rule, quorums: Quorums, faulty: int, size: int) -> float | None:
-    """The share of harmless placements among all `size` hospitals, also those that are down."""
+    """The share of faulty sets that the property survives, if down hospitals may be drawn too."""
     running_count = len(quorums.hospitals)
     down_count = size - running_count
     total = 0.0
