@@ -248,7 +248,7 @@ def _describe_failures(
 
 
 def _describe_evidence(probe: ProbeCounts) -> str:
-    """Say how much the runs without a failure show: runs that repeat each other add nothing."""
+    """Describe runs without a failure: by the failure rate's upper limit, or how many differed."""
     if shows_limit(probe.at_most, probe.distinct):
         return f"the failure rate is {limit_words(probe.at_most, probe.distinct)}"
     if (probe.distinct or 0) <= 1:
@@ -257,7 +257,7 @@ def _describe_evidence(probe: ProbeCounts) -> str:
 
 
 def shows_limit(at_most: float | None, distinct: int | None) -> TypeGuard[float]:
-    """Whether the upper limit of a failure rate says more than the number of distinct runs."""
+    """Whether to print a failure rate's upper limit, rather than the number of distinct runs."""
     return at_most is not None and (at_most <= LIMIT_SHOWN_MAX or distinct is None)
 
 

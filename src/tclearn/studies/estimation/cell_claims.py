@@ -66,7 +66,7 @@ def judge_means(where: Selection, cells: Sequence[CellResult], results: StudyFac
 def _judge_predictions(
     sentence: str, cells: Sequence[CellResult], fits: Callable[[CellResult, int], bool]
 ) -> Judgement:
-    """Compare cells with theory; `fits` takes a cell, and how many are compared."""
+    """Judge whether all cells match theory; `fits` gets a cell and the number of cells compared."""
     compared = [cell for cell in cells if cell.estimate.theory is not None]
     if not cells:
         return Judgement(sentence, "skipped", NO_CELLS)
@@ -138,7 +138,7 @@ def _name_basis(expectation: Expectation) -> str:
 
 
 def _name_bound(checks: Sequence[CellCheck]) -> str:
-    """The bound of some checks in the unit of their measure; empty unless they share one."""
+    """Format the bound that all checks share; empty if they differ or a check is a mistake."""
     names = set()
     for check in checks:
         quantity = check.reading.quantity
@@ -258,7 +258,7 @@ class _CellJudge:
         return is_quantile and is_missing and find_measure(reading.of).missing_is_failure
 
     def _restore_infinite(self, reading: Reading, stored: Mean) -> Mean:
-        """Rebuild an infinite quantile; the failed runs tell if its lower limit is infinite."""
+        """Restore a quantile that is infinite; its interval is too if enough runs failed."""
         cell = self._cells[reading.cell]
         question = self._question_of(cell)
         failed_count = cell.count_missing(reading.of)

@@ -77,7 +77,10 @@ def _halts_with_ledger(result: CellResult, cell: Cell) -> bool:
 
 
 def _judge_partition(result: CellResult, cell: Cell) -> str | None:
-    """How a partition has decided the answer on forks or halts; see `CellResult.partition`."""
+    """Say if a `lasting` partition explains a halt, or a `missing` one the absence of forks.
+
+    The result is None otherwise. It is stored as `CellResult.partition`.
+    """
     task = cell.task
     of = cell.question.of
     if task.adversaries or of not in ("agreement", "termination"):

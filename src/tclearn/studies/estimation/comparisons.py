@@ -31,7 +31,7 @@ class Comparisons:
         return self._rows_of(self._cells[cell_id])
 
     def read_reference(self, cell: Cell, rows: Rows, reference_id: str | None, of: str) -> Rows:
-        """Return the replications to subtract from a cell's; none if they have another metric."""
+        """Return the reference cell's replications; empty if none exist or the metric differs."""
         if reference_id is None or not rows or not (others := self.read(reference_id)):
             return ()
         metric = find_metric(of, cell, rows[0].get(METRIC))
@@ -43,7 +43,7 @@ class Comparisons:
         return estimate_mean(of, self.read(cell_id), self._cells[cell_id].question.confidence)
 
     def paired(self, of: str, first: str, second: str, confidence: float | None = None) -> Mean:
-        """A measure in one cell minus that in another, by default at the first one's confidence."""
+        """Estimate the mean of `first` minus `second`, by default at the first's confidence."""
         question = self._cells[first].question
         if confidence is not None:
             question = replace(question, confidence=confidence)
@@ -108,7 +108,7 @@ def restore_mean(estimate: CellEstimate) -> Mean:
 
 
 def subtract_unpaired(mean: Mean, other: Mean) -> Mean:
-    """One mean minus another. Its interval contains 0 unless their intervals are apart."""
+    """Subtract two means without pairing; the interval excludes 0 only if theirs are disjoint."""
     if mean.value is None or other.value is None:
         return Mean(None, None, None, None)
     value = mean.value - other.value

@@ -26,7 +26,7 @@ _WORDS: Final = {
 
 
 class DecidingNotes:
-    """Collects the cells in which such a setting dominated at least half of the runs."""
+    """Collects the cells in which a `Deciding` setting determined at least half of the runs."""
 
     def __init__(self) -> None:
         self._cell_ids: dict[Deciding, set[str]] = {finding: set() for finding in _WORDS}

@@ -57,7 +57,7 @@ def share_error(ranking: Ranking, ranking_count: int) -> float:
 
 @dataclass(frozen=True, slots=True)
 class _Contest:
-    """Compares methods by paired seeds; each method goes by the id of its worst cell."""
+    """Tests which methods beat others, on paired seeds; a method's id is that of its worst cell."""
 
     compared: Comparisons
     of: str
@@ -67,7 +67,7 @@ class _Contest:
     different sample."""
 
     def decide(self, methods: Sequence[Method], error: float) -> dict[str, str]:
-        """For each beaten method, the first one that beats it."""
+        """Map each significantly beaten method to the highest-ranked one found to beat it."""
         # "Did best" needs every comparison to succeed, so choosing among them adds no error.
         defeats = self._challenge(methods, error)
         if len(defeats) == len(methods) - 1:
@@ -139,6 +139,6 @@ def find_winner(method: Method, ranking: Ranking) -> Method | None:
 
 
 def _shows_lead(gap: Mean, of: str) -> bool:
-    """Whether a difference of a measure lies wholly on its better side."""
+    """Whether a difference in measure `of` is a significant improvement, by its interval."""
     lead = gap.negate() if find_measure(of).better == "lower" else gap
     return lead.compare(0) == "above"

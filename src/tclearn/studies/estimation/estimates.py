@@ -103,7 +103,7 @@ def distinct_runs(rows: Rows, of: str) -> int:
 
 
 def _count_evidence(rows: Rows, of: str, failures: int) -> int:
-    """Count the runs that bound a rate; without a failure, identical runs count only once."""
+    """Return the sample size for a failure rate; without a failure, identical runs count once."""
     return len(rows) if failures else distinct_runs(rows, of)
 
 

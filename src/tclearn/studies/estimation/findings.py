@@ -101,7 +101,7 @@ def _find_absent(expectation: Expectation, results: StudyFacts) -> Selection:
 
 
 def _describe_lost_runs(of: str | None, cells: Sequence[CellResult]) -> str:
-    """Count the failed or missing runs behind an expectation of cells; empty without any."""
+    """Describe the runs of these cells that had no value or that halted; empty if none did."""
     for name in dict.fromkeys(of or cell.estimate.of for cell in cells):
         measured = [cell for cell in cells if name == (of or cell.estimate.of)]
         if omitted := describe_omitted(measured, name):

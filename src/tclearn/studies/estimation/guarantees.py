@@ -1,4 +1,4 @@
-"""Checks what every study expects, whatever its question: safety within the fault bound.
+"""Checks in every study that safety held whenever the attackers were within the fault bound.
 
 A violation with fewer Byzantine hospitals than theory requires reveals a bug in the protocol, and
 is reported as an unmet expectation. In the table, n is the number of hospitals and q the quorum
@@ -98,7 +98,7 @@ def _count_liars(task: CellTask, seed: int) -> int:
 
 
 def is_within_bound(of: str, task: CellTask, seed: int) -> bool:
-    """Whether a property is guaranteed in the run of a seed."""
+    """Whether a seed's run has few enough Byzantine hospitals for theory to guarantee `of`."""
     if of == "accountability":
         return True
     if task.scenario.notices:

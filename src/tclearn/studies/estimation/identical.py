@@ -18,7 +18,10 @@ from ..results_schema import CellResult, StudyFacts
 from .estimates import Rows
 
 _NOTABLE_SLOWDOWN: Final = 1.2
-"""The ratio of times from which a note mentions them; any key changes the delays a little."""
+"""The ratio of the slowest to the fastest mean time above which a note reports the times.
+
+Smaller ratios are ignored, because any key changes the delays a little.
+"""
 
 
 def digest_results(rows: Rows, question: Question, fidelity: str) -> bytes:

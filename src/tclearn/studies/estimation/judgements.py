@@ -60,7 +60,7 @@ def judge_cases(expects: str, cases: Sequence[tuple[Status, str]]) -> Judgement:
 
 
 def count_agreeing(compared_count: int, selected_count: int, remark: str = "") -> str:
-    """Say that all predictions of theory hold, and for how many results it has none."""
+    """Say how many results match theory (all compared ones), and how many have no prediction."""
     finding = f"{compared_count} of {compared_count} do{remark}"
     unpredicted = selected_count - compared_count
     return f"{finding}; {unpredicted} without a prediction" if unpredicted else finding

@@ -32,7 +32,7 @@ def add_lower_halts(threshold: ThresholdResult, task: CellTask) -> ThresholdResu
 
 
 def _find_fewer_stranding(threshold: ThresholdResult, task: CellTask) -> list[str]:
-    """Return the hospitals whose silence leaves another no quorum, if that many are tolerated."""
+    """Return a tolerated set of hospitals whose silence leaves another without a quorum, or []."""
     silent = find_stranding_set(usable_quorum_sets(task.scenario)) or ()
     count = sum(not set(silent).isdisjoint(group) for group in task.groups)
     is_tolerated = count <= (threshold.held or 0)

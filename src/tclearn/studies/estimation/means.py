@@ -196,7 +196,10 @@ def _estimate(
 def _bound_share(
     values: Sequence[float], sides: Sequence[Rows], confidence: float, most: float
 ) -> Interval | None:
-    """The interval of a share of rare events, which is too skewed for Student's t."""
+    """Return the confidence interval of a share or its difference, without Student's t.
+
+    The shares of rare events are too skewed for Student's t.
+    """
     if len(sides) == 1:
         return bounded_mean_interval(values, confidence, most)
     is_own_reference = sides[0] == sides[1]
@@ -287,5 +290,5 @@ def _clip(interval: Interval | None, quantity: Quantity) -> Interval | None:
 
 
 def _find_measure(of: str) -> Measure:
-    """The measure of a column, which may be that of a site: `test_score.north`."""
+    """Look up a measure by its column name, which may end in a site: `test_score.north`."""
     return MEASURES.get(of.partition(".")[0]) or find_measure(of)

@@ -22,7 +22,7 @@ from .guarantees import is_within_bound
 class _Tally:
     runs: int = 0
     first: str | None = None
-    """The option that shows the first run that failed an invariant, or reached a wanted state."""
+    """The `--show` option for the first run that broke an invariant or reached a wanted state."""
     searched: bool = False
     """Whether a guided search was among the runs."""
 
@@ -34,7 +34,7 @@ def _describe_livelock_search(cell: Cell, row: Mapping[str, Any]) -> str:
 
 
 class PropertyTallies:
-    """Counts the runs of a study by protocol and property."""
+    """Collects the results of custom protocols' `always` and `sometimes` properties in a study."""
 
     def __init__(self) -> None:
         self._tallies: dict[tuple[str, str, str], _Tally] = {}

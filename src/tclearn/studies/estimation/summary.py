@@ -53,7 +53,10 @@ def _read_rows(directory: StudyDirectory, identity: str, cell: Cell) -> Rows | N
 def _fill_custom_metrics(
     plan: StudyPlan, read_rows: Callable[[Cell], Rows | None]
 ) -> Callable[[Cell], Rows | None]:
-    """Give all rows the metrics that the study names, since any cell may be another's reference."""
+    """Wrap `read_rows` so that every row has a key for each custom metric that the study names.
+
+    Any cell may be the reference of another, so all need the same keys.
+    """
     asked = dict.fromkeys(name for family in plan.families for name in family.question.metrics)
     asked |= dict.fromkeys(FAILURES.get(of, of) for of in list_expected(plan.study))
     return lambda cell: (rows := read_rows(cell)) and fill_custom(rows, asked)
@@ -250,7 +253,7 @@ def _note_uncharged_code(plan: StudyPlan) -> Iterator[str]:
 
 
 def _note_untrained(results: StudyFacts) -> Iterator[str]:
-    """Yield one note for the cells whose scores are those of the first model."""
+    """Yield a warning that names the cells in which no model was ever accepted."""
     scored_cells = [cell for cell in results.cells if find_measure(cell.estimate.of).measured_on]
     untrained_axes = [
         cell.axes for cell in scored_cells if cell.measures.get("accepted", {}).get("max") == 0

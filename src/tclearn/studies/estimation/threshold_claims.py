@@ -30,7 +30,7 @@ from .judgements import (
 )
 
 _Test: TypeAlias = Callable[[int | None], bool]
-"""A test of the fewest faulty hospitals that break a property; None if no number does."""
+"""A predicate on the fewest faulty hospitals that break a property (None if no number does)."""
 
 
 def judge_theory(
@@ -86,7 +86,10 @@ def judge_bounds(
 
 
 def _list_possible_breaks(threshold: ThresholdResult) -> list[int | None]:
-    """The numbers that may be the first to break, including those that held only provisionally."""
+    """List the possible values of the fewest faulty hospitals that break the property.
+
+    If the threshold is provisional, the numbers that have held so far are included.
+    """
     if not threshold.provisional or threshold.held is None:
         return threshold.candidates
     # A margin is measured from the runs without faulty hospitals, so those cannot break it.

@@ -15,7 +15,7 @@ from .means import Rows
 
 
 def find_metric(of: str, cell: Cell, test_metric: str | None) -> str | None:
-    """The metric of a measure in a cell; None unless the scenario chooses it."""
+    """Return the metric (such as AUROC) behind a cell's score; None if the metric is fixed."""
     return find_measure(of).choose_metric(cell.task.scenario.validation.score, test_metric)
 
 

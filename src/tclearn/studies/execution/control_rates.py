@@ -1,4 +1,4 @@
-"""Records what a comparison of two runs' `trigger_rate` needs, if their targets may differ."""
+"""Records the attack targets behind a run's `trigger_rate`, to compare it with a control."""
 
 from collections.abc import Sequence
 
@@ -19,7 +19,7 @@ def describe_targets(
     tested_attacks: Sequence[Backdoor | MissedClass],
     study_targets: Sequence[Backdoor | MissedClass],
 ) -> Row:
-    """The targets of a run's `trigger_rate` and, if it has no poison, its rate for every target."""
+    """Return the row entries for a run's attack targets and, without poison, each one's rate."""
     poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
     backdoors = [fault.backdoor for fault in poisons if fault.backdoor]
     targets = sorted({name_target(attack) for attack in backdoors or tested_attacks})

@@ -34,7 +34,10 @@ def measure_hospitals(
 
 
 def _count_updates(updates: Sequence[UpdateRow], row_count: int) -> dict[str, int]:
-    """Count a hospital's updates; it has `row_count` rows unless the ledger lists one of them."""
+    """Count a hospital's updates by outcome, and give its number of training rows.
+
+    That number comes from its last update in the ledger, or else from `row_count`.
+    """
     fates = [update.fate for update in updates]
     listed = [update for update in updates if update.fate is not UpdateOutcome.LEFT_OUT]
     return {

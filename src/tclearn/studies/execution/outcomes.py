@@ -97,9 +97,9 @@ def _count_caught(readings: RunReadings) -> Row:
 def measure_targets(
     outcome: Outcome, coalition: Coalition, faults: Sequence[Backdoor | MissedClass]
 ) -> int | None:
-    """Return the best success on T of some targeted attacks, whether or not the run had them.
+    """Return the final model's highest rate on the test set for these targeted attacks.
 
-    The result is None if no attack fits the data.
+    The run need not have had the attacks. The result is None if no attack fits the data.
     """
     if outcome.on_test is None or coalition.plan.model.task is not CLASSIFICATION:
         return None
@@ -118,7 +118,7 @@ def _account_for_faults(scenario: Scenario, outcome: Outcome) -> Sequence[FaultA
 
 
 def _measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition) -> Row:
-    """The scores by class and by site, and the facts about T and G that intervals need."""
+    """Return a row's details: scores by class, site and hospital, and the inputs of intervals."""
     sets = describe_sets(scenario, coalition.cohort)
     details: dict[str, Value] = {SAMPLING: sets}
     details[BY_HOSPITAL] = measure_hospitals(scenario, outcome, coalition)

@@ -27,7 +27,7 @@ GROUPS_MAX: Final = 40
 """The most groups of a jackknife; more could narrow a 95 % interval by only 3 %."""
 
 _Scores: TypeAlias = list[int | None]
-"""A score without each group of patients; None where the other patients do not define it."""
+"""A score recomputed with each group of patients left out; None where it is then undefined."""
 _Subsets: TypeAlias = Sequence[NDArray[np.intp]]
 
 _SITE_GAINS: Final = {"own_with_global": "site_gain", "own": "site_gain_alone"}
@@ -81,7 +81,7 @@ def leave_out_groups(patients: NDArray[np.int64]) -> _Subsets:
 def jackknife_test_set(
     scenario: Scenario, coalition: Coalition, on_test: HeldOutScores, reported: Score
 ) -> dict[str, _Scores]:
-    """Return the scores on T without each group of its patients, by the name of their measure."""
+    """Return jackknife scores by measure: the test scores with each patient group left out."""
     model = on_test.rows
     if model is None:
         return {}

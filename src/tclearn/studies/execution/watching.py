@@ -1,4 +1,4 @@
-"""Watches the rounds of one replication from outside the protocol, for its curves."""
+"""Observes the rounds of a replication, to record its test scores and custom metrics."""
 
 from dataclasses import dataclass, field
 
@@ -13,12 +13,12 @@ from .custom_measure import CustomMeasure
 
 
 class FirstRoundMeasured(Exception):  # noqa: N818 (it is no error)
-    """Ends a trial of a study's `measure` function."""
+    """Raised to stop the one-round test run of a study's `measure` function."""
 
 
 @dataclass(slots=True)
 class Watcher:
-    """The test curve and the custom metrics of a replication, as far as its study asks for them."""
+    """Records a replication's test scores and custom metrics by round, if its study needs them."""
 
     scenario: Scenario
     coalition: Coalition
@@ -33,7 +33,7 @@ class Watcher:
     custom: CustomMeasure | None = None
 
     def begin(self) -> OnBlock | None:
-        """Forget any discarded attempt, and return the callback of a run; None if it needs none."""
+        """Reset the records, and return the callback for each block; None if none is needed."""
         self.test_scores = {}
         self._score(0, self.coalition.first_model.file)
         if self.measure is not None:

@@ -23,7 +23,7 @@ _TRIED_MAX: Final = 2**16
 def find_harmful_groups(
     groups: Groups, quorums: Quorums, power: Power, stopped: frozenset[NodeId]
 ) -> Groups | None:
-    """Return a smallest set of groups with a power; empty if none has it, None if out of reach.
+    """Return the fewest groups that can carry out an attack; empty if none can, None if unknown.
 
     Among equally small sets, that with the largest groups is taken, and then the first. Hospitals
     that have `stopped` anyway help to halt the others, and cannot help with anything else.

@@ -35,7 +35,7 @@ def count_idle_faults(faults: Sequence[FaultAccount]) -> Row:
 
 
 def is_untested(drops: Sequence[float], rows: _Rows, margin: float) -> bool:
-    """Whether the mean drop of some runs is within a margin only thanks to idle faults."""
+    """Whether the mean drop is within the margin only because of runs whose faults never acted."""
     tested = [drop for drop, row in zip(drops, rows, strict=True) if IDLE not in row]
     return fmean(drops) <= margin and (not tested or fmean(tested) > margin)
 

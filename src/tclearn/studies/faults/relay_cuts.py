@@ -1,4 +1,4 @@
-"""The crashes that keep a hospital from its quorums, if crashed hospitals relay nothing.
+"""Finds the fewest crashes that cut a hospital off from its quorums, if crashes stop relaying.
 
 On a sparse network graph, hospitals relay each other's messages. A few crashes can then disconnect
 the graph (a vertex *cut*), and cause a halt with fewer hospitals than a blocking set has.

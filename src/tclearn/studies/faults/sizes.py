@@ -37,7 +37,7 @@ def had_equal_sizes(rows: Iterable[Mapping[str, Any]]) -> bool:
 def sort_by_rows(
     groups: Sequence[tuple[NodeId, ...]], scenario: Scenario
 ) -> list[tuple[NodeId, ...]]:
-    """Sort groups of hospitals by their training rows: the most first and, of equals, the last.
+    """Sort groups of hospitals by training rows, the largest first; ties are in reverse order.
 
     Raises:
         DataError: The data cannot be read.

@@ -69,7 +69,7 @@ class Measure:
     missing: str = "there was nothing to measure"
     """The reason why a run may have no value, phrased to follow "runs in which"."""
     needs: tuple[Need, ...] = ()
-    """The settings without which no run that trains has a value."""
+    """The settings that a run with training needs in order to have a value."""
     missing_is_failure: bool = False
     """Whether a run without a value did worse than all that have one."""
     kind: Literal["status", "number"] = "number"
@@ -80,8 +80,7 @@ class Measure:
     follows_metric: bool = False
     """Whether the measure is a score, or a gain in score, whose metric the scenario chooses."""
     has_jackknife: bool = False
-    """Whether a jackknife lets the interval allow for other patients even if the data fix the
-    patient set."""
+    """Whether the interval uses a jackknife over patients when the data give a fixed set."""
     protocol: OfTrial | None = None
     """Computes the measure from a consensus-only run."""
     learning: OfRun | None = None
@@ -133,7 +132,7 @@ class Measure:
 def define_status(
     name: str, condition: str, *fidelities: Fidelity, heading: str = ""
 ) -> dict[str, Measure]:
-    """Define the measure of an invariant that holds under a condition, by its name."""
+    """Return `{name: measure}` for a property that runs report as held, violated or undecided."""
 
     def read(run: "RunReadings | TrialReadings") -> str:
         return run.statuses[name]

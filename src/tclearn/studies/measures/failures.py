@@ -34,7 +34,7 @@ def is_failure(of: str, status: str) -> bool:
 
 
 def counts_as(of: str, status: str, asked: str) -> bool:
-    """Whether a run counts for the rate of the `asked` status; every failure is a violation."""
+    """Whether a run's `status` counts as the `asked` one; any failure counts as `violated`."""
     return is_failure(of, status) if asked == "violated" else status == asked
 
 

@@ -88,7 +88,7 @@ def _has_outage(
 
 
 def _measure_span(outcome: TrialOutcome, slot: int, correct: Sequence[str]) -> Span:
-    """The time from the first decision of the slot before to the first decision of this one."""
+    """Return a slot's span: from the first decision of the previous slot to its own first one."""
 
     def first_us(number: int) -> int:
         return min(decision.time_us for decision in _list_decisions(outcome, number, correct))

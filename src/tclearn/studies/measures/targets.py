@@ -24,7 +24,7 @@ def name_target(attack: Backdoor | MissedClass) -> str:
 
 
 def match_targets(row: _Row, other: _Row) -> tuple[_Row, _Row]:
-    """Give a control among two rows the `trigger_rate` for the targets of the other row."""
+    """Make two rows comparable: a control's `trigger_rate` is taken on the other row's targets."""
     if CONTROL_RATES in other and TARGETS in row:
         return row, _select_targets(other, row[TARGETS])
     if CONTROL_RATES in row and TARGETS in other:

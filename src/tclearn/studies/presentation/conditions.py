@@ -100,7 +100,7 @@ def _state_unjudged(results: StudyFacts) -> str:
 
 
 def _count_unjudged(cell: CellResult) -> int:
-    """The runs that say nothing on a cell's property, because no hospital was correct."""
+    """Count the runs whose property is undecided because no correct hospital was left."""
     # Nothing else leaves these two undecided, and each fidelity has one of them.
     without_correct = max(_count_undecided(cell, of) for of in ("agreement", "containment"))
     return min(without_correct, _count_undecided(cell, cell.estimate.of))
@@ -175,7 +175,7 @@ def _state_lot(results: StudyFacts) -> str:
 
 
 def _state_level(results: StudyFacts) -> str:
-    """Name the most frequent failure that a threshold has tolerated."""
+    """Return a caveat on the highest failure rate that a threshold still counted as tolerated."""
     tolerated = [
         (entry, probe) for entry in results.thresholds for probe in entry.tolerated_failures
     ]

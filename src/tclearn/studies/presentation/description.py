@@ -101,7 +101,7 @@ def switch_measure(results: StudyFacts, of: str) -> StudyFacts:
 
 
 def _tell_statistics_apart(results: StudyFacts) -> str:
-    """Say which cells estimate what, where one name does not fit them all."""
+    """Return a caption that says which cells show which statistic; empty if all show the same."""
     # That the metrics of a score differ is a condition, and is said there.
     cells = [cell.model_copy(update={"metric": None}) for cell in results.cells]
     parts = split_by_statistic(results.model_copy(update={"cells": cells}))

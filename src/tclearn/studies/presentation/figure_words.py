@@ -49,7 +49,7 @@ def describe_points(results: StudyFacts) -> str:
 
 
 def name_panel(results: StudyFacts, point: Point) -> str:
-    """The title of a panel; only the label of a failure is understood without its axis."""
+    """Return a panel's title from its axis values; a failure's label needs no axis name."""
     failure_axis = find_failure_axis(results)
     return ", ".join(
         name_label(axis, format_label(value))

@@ -19,11 +19,11 @@ _WORDS: Final = {
     "targeted": "the {}s that quorums need most",
     "largest": "the largest {}s",
 }
-"""The faulty hospitals or groups of each placement."""
+"""The phrase for each placement; `{}` stands for `hospital` or `group`."""
 
 
 def describe_placements(results: StudyFacts) -> str:
-    """Name the placements that limit a study's answers; empty if none does."""
+    """Return a caveat on how the faulty hospitals were chosen; empty if none is needed."""
     if results.thresholds:
         cases = [
             (threshold.axes, _name_of_threshold(threshold)) for threshold in results.thresholds
@@ -37,7 +37,7 @@ def describe_placements(results: StudyFacts) -> str:
 
 
 def describe_stranding(results: StudyFacts) -> str:
-    """Name the fewest hospitals that cut one off below a threshold; empty if none do."""
+    """Warn that a tolerated set of silent hospitals leaves another without a quorum; or empty."""
     lowered = [threshold for threshold in results.thresholds if threshold.stranding]
     if not lowered:
         return ""

@@ -58,7 +58,10 @@ def _list_cases(results: StudyFacts) -> Iterator[_Case]:
 
 
 def _state_need(cases: Sequence[_Case], unit: str) -> str:
-    """Describe one failure over all settings, and count the settings that gave no number."""
+    """Say how many faulty hospitals cause one kind of failure, over all settings.
+
+    The sentence also counts the settings that gave no number.
+    """
     failure = cases[0].failure
     decided = [case for case in cases if case.decided]
     failed = [case for case in decided if case.broken is not None]
@@ -100,7 +103,7 @@ def _state_need(cases: Sequence[_Case], unit: str) -> str:
 
 
 def _write_amount(counts: Sequence[tuple[int, int | None]], unit: str) -> str:
-    """Write pairs of faulty and total hospitals as a range: of shares, if the totals differ."""
+    """Format (faulty, total) pairs as a range of numbers, or of shares if the totals differ."""
     size, *other_sizes = sizes = {size for _, size in counts}
     if other_sizes and all(sizes):
         shares = sorted(count / (total or 1) for count, total in counts)

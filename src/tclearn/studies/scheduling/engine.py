@@ -13,7 +13,7 @@ from ..errors import StudyError
 def limit_workers(
     workers: int | None, scheduler: Scheduler | None, scenarios: Iterable[Scenario]
 ) -> int | None:
-    """The number of local workers; by default one with a GPU, where each would need a context."""
+    """Return `workers`, or 1 by default on a GPU, where each worker would need its own context."""
     uses_gpu = any(scenario.training.device != "cpu" for scenario in scenarios)
     return 1 if uses_gpu and workers is None and scheduler is None else workers
 

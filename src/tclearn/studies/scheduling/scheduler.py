@@ -99,7 +99,7 @@ def execute_plan(
 
 
 class _Coordinator:
-    """The open cells, and the batches in flight."""
+    """Schedules a study: submits batches to the engine, and stores the results as they arrive."""
 
     def __init__(
         self,
@@ -164,7 +164,7 @@ class _Coordinator:
         return None
 
     def _start_source(self, source: Source) -> _ActiveSource | None:
-        """Start on a source; None if the stored replications already complete it."""
+        """Activate a cell or search with its first job; None if stored results complete it."""
         job = self._next_job(source)
         if job is None:
             return None

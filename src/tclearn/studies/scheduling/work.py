@@ -55,7 +55,10 @@ class FixedCell:
 
 @dataclass(slots=True)
 class ThresholdSearch:
-    """Searches by bisection if more faulty hospitals do more harm, and otherwise one by one."""
+    """Chooses the numbers of faulty hospitals to try in the search for a threshold.
+
+    It bisects if more faulty hospitals are known to do more harm, and otherwise counts upwards.
+    """
 
     family: Family
     """The family whose threshold is searched for."""
@@ -106,7 +109,10 @@ def list_sources(families: tuple[Family, ...], *, early: bool = False) -> Iterat
 
 
 def start_job(source: Source, cell: Cell, size: int, runs_max: int | None = None) -> Job:
-    """Begin a cell; with `runs_max`, for an early pass, which leaves out the long guided search."""
+    """Create the job that computes a cell, with its stopping rule and batch size.
+
+    `runs_max` limits an early pass, which also leaves out the long guided search.
+    """
     family = source.family
     adversaries = cell.task.adversaries
     rule = choose_stopping_rule(family, cell)

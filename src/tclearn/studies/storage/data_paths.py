@@ -20,7 +20,7 @@ from tclearn.simulation.runs.stored.recorded import relative_path
 
 
 def relate_data(tree: Mapping[str, Any], folder: Path, origin: Path = Path()) -> dict[str, Any]:
-    """Return a study or a scenario with the paths of its data as seen from `folder`.
+    """Return a study or scenario with its data paths made relative to `folder`.
 
     Args:
         origin: The folder from which its relative paths start now.
@@ -44,7 +44,7 @@ def relate_data(tree: Mapping[str, Any], folder: Path, origin: Path = Path()) ->
 def relate_checkpoints(
     content: bytes, place: Path, origin: Path = Path(), *, keeps_digests: bool = False
 ) -> bytes:
-    """Return a record of checkpoints for the file `place`; `origin` is its folder so far."""
+    """Rewrite a checkpoint record's relative path for a move from folder `origin` to `place`."""
     record = CheckpointRecord.model_validate_json(content)
     home, start = os.path.realpath(origin / record.home), os.path.realpath(place.parent)
     if keeps_digests:

@@ -58,7 +58,11 @@ def collect_inputs(plan: StudyPlan) -> tuple[dict[str, Any], dict[str, bytes]]:
 
 
 def _record_checkpoints(file: Path, arguments: Collection[str]) -> dict[str, bytes | None]:
-    """The record of a file's checkpoints by its name; None keeps that of another file away."""
+    """Return {name: content} for the record of the checkpoints that a file of code may load.
+
+    The content is None if there are no checkpoints. That reserves the name, so that no other file's
+    record is stored under it. The result is empty unless the file is code.
+    """
     home, beside = find_home(file), find_named(file, arguments)
     # The strings of `HERE / "body.pt"` may lead to some file from the working directory too.
     names = {Path(path).name for path in beside}

@@ -25,15 +25,15 @@ class KernelsDifferError(EngineError):
 
 
 class KernelRecord:
-    """The kernels that have computed the replications in a study's directory."""
+    """Records the numerical kernels of a study's workers, and refuses incompatible workers."""
 
     def __init__(self, software: dict[str, str], directory: StudyDirectory | None) -> None:
         """Read the record of a directory; a study that has none yet starts empty."""
         self._software = software
         self.used: list[dict[str, str]] = []
-        """Each kind of kernels that took part."""
+        """The distinct kernel versions of the workers that have contributed results."""
         self.required: dict[str, str] = {}
-        """The kernels of all replications that are not portable; empty before the first."""
+        """The kernels that all processor-dependent replications must use; empty at first."""
         summary = None if directory is None else directory.summary()
         match (summary or {}).get(_KEY):
             case {"used": list(used), "required": dict(required)}:
@@ -43,7 +43,7 @@ class KernelRecord:
                 pass
 
     def check(self, result: BatchResult) -> None:
-        """Check that a result fits those before it.
+        """Check that a batch was computed with software and kernels compatible with earlier ones.
 
         Raises:
             EngineError: Its worker has other software, or other kernels where they matter.

@@ -87,7 +87,7 @@ def rename_baselines(results: StudyFacts, text: str) -> str:
 
 
 def name_baselines(results: StudyFacts) -> dict[str, str]:
-    """The names of the baselines that belong beside the question's measure, by their measures."""
+    """Map the measure of each baseline shown next to the question's measure to its display name."""
     beside = BESIDE.get(results.question.of or "", {})
     return {of: rename_baselines(results, name) for of, name in beside.items()}
 
@@ -123,7 +123,7 @@ def name_threshold(results: StudyFacts, threshold: ThresholdResult) -> str:
 
 
 def name_status(of: str | None, status: str | None) -> str:
-    """The runs with a status, in words that follow "runs"; None stands for several."""
+    """Return a phrase such as "that fork" to follow "runs"; None stands for differing values."""
     if status == "violated" and of is None:
         return "that fail"
     if of == "judgement" and status in ("held", "violated"):
@@ -202,7 +202,7 @@ def name_statistics(results: StudyFacts) -> dict[str, str]:
 
 
 def _name_briefly(results: StudyFacts) -> str:
-    """Name a measure; a property alone would read as the rate at which it holds."""
+    """Name a measure briefly, adding the status if the rate is not that at which it holds."""
     question = results.question
     name = name_measure(results, question.of)
     if find_measure(question.of).kind != "status" or question.status == "held":
@@ -223,7 +223,7 @@ def find_quantity(question: QuestionAsked, of: str | None) -> Quantity:
 
 
 def head_axes(results: StudyFacts, axes: Iterable[str]) -> list[str]:
-    """The headings of some axes of a study."""
+    """Return the column headings for some axes of a study."""
     return [_head_axis(results, axis) for axis in axes]
 
 

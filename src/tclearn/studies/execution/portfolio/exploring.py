@@ -60,7 +60,7 @@ def search_row(violation: Violation | None) -> dict[str, Any]:
 
 
 class TwinsAdversary:
-    """An adversary that plays twins cases in lock-step, alternating two kinds of partitions.
+    """An adversary that runs each attacker twice in lock-step, alternating two kinds of partitions.
 
     A few partitions that last as long as a decision let each side decide alone. Many short ones,
     after which most hospitals go on without the others, expose a hospital that decided too early.
@@ -78,7 +78,7 @@ class TwinsAdversary:
         self._kinds = ((slow, Space(system, long)), (sudden, Space(system, short)))
 
     def row(self, turn: int, seed: int) -> dict[str, Any]:
-        """Play the case of a turn, and return its measures; those that lock-step lacks are None."""
+        """Run this turn's twins case, and return its row; measures not taken are None."""
         lockstep, case = self._draw_case(turn, seed)
         played = lockstep.play(case)
         row = search_row(find_case_violation(played, case, lockstep, live=False))
@@ -100,7 +100,7 @@ class TwinsAdversary:
 
 @dataclass(frozen=True, slots=True)
 class _SearchOutcome:
-    """The searches of one attack, after they have ended."""
+    """The outcome of one attack's guided search, and of the livelock search that may follow."""
 
     guided: GuidedSearch
     last: AttackResult
@@ -117,7 +117,7 @@ class _SearchOutcome:
 
 
 class GuidedAdversary:
-    """An adversary whose every attack is a whole guided search.
+    """An adversary that runs a whole coverage-guided search of message schedules as each attack.
 
     A search ends at a violation, or when its share of the budget is spent. If a user's protocol
     passes the first search, the livelock search follows.

@@ -1,4 +1,4 @@
-"""The scheme of each adversary, as Byzantine and network faults of a scenario.
+"""Generates the Byzantine and network faults with which each adversary attacks.
 
 A scheme is a function that turns the attack's number and a random generator into a list of faults.
 *Liars* are the Byzantine hospitals, and a *cut* is a network partition.
@@ -119,7 +119,7 @@ def schedules(context: AttackContext, turn: int, rng: np.random.Generator) -> tu
 
 
 def choose_scheme(name: str) -> Scheme:
-    """The scheme of an adversary: one of `SCHEMES`, or liars who say what a user's file says."""
+    """Return an adversary's fault generator: one of `SCHEMES`, or one for a custom adversary."""
     if not is_plugin(name):
         return SCHEMES[name]
 
