@@ -33,7 +33,7 @@ FORK_NEEDS_PARTITION: Final = (
     "a fork also needs a divided network, with the attackers on both sides; replace their faults "
     "by 'split', or let a partition separate each twin (NAME/twin) from its hospital"
 )
-"""The advice of a study if `lacks_partition` holds and nothing has forked."""
+"""The advice that a study gives if its attackers failed to fork for lack of a partition."""
 
 
 def tampers(fault: Fault) -> bool:
@@ -47,7 +47,7 @@ def obstructs(fault: Fault) -> bool:
 
 
 def may_vary(faults: Iterable[Fault]) -> bool:
-    """Whether random lies or a user's code may answer the next attempt differently."""
+    """Whether a fault lies at random or by custom code, so that a retry may end differently."""
     return any(isinstance(fault, Mutate | PluginLie) for fault in faults)
 
 
@@ -57,20 +57,20 @@ def collect_hospitals(faults: Iterable[Fault]) -> frozenset[NodeId]:
 
 
 def find_dependent(hospitals: Set[NodeId], quorum_sets: QuorumSets) -> frozenset[NodeId]:
-    """The other members that have no quorum without some hospitals."""
+    """Return the other members that cannot form a quorum without the given hospitals."""
     others = frozenset(quorum_sets) - hospitals
     return others - greatest_quorum(others, quorum_sets)
 
 
 def meets_every_quorum(hospitals: Set[NodeId], quorum_sets: QuorumSets) -> bool:
-    """Whether every quorum needs one of some hospitals."""
+    """Whether every quorum contains at least one of the given hospitals."""
     return not greatest_quorum(frozenset(quorum_sets) - hospitals, quorum_sets)
 
 
 def control_quorums(
     hospitals: Set[NodeId], faults: Sequence[Fault], quorum_sets: QuorumSets
 ) -> bool:
-    """Whether every quorum needs one of some hospitals, or one that stops for good."""
+    """Whether every quorum contains one of `hospitals`, or a hospital that stops for good."""
     return bool(hospitals) and meets_every_quorum(
         stopping_hospitals(faults) | hospitals, quorum_sets
     )

@@ -32,10 +32,10 @@ from tclearn.consensus.quorums.sets import (
 from tclearn.crypto.keys.identity import NodeId
 
 SEARCH_MAX: Final = 10
-"""The most hospitals whose sets are all tried."""
+"""The largest number of hospitals for which splitting sets are searched exhaustively."""
 
 STEPS_MAX: Final = 200_000
-"""The most steps of the analysis of quorum sets."""
+"""The limit on the search steps of the quorum analysis."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +102,9 @@ def analyse_splitting(quorum_sets: QuorumSets) -> Splitting | None:
 
 
 def closed_form(quorum_sets: QuorumSets) -> Splitting | None:
-    """The splitting set of one common flat or two-level quorum set: None if it is another kind.
+    """Find a smallest splitting set by formula, if all hospitals share one regular quorum set.
+
+    Return None unless that quorum set is flat or has two levels.
 
     Flat, q of n: 2q - n. Two levels, Q of N organisations, q of k members in each:
     (2Q - N)(2q - k), each factor at least 0. A hospital without a quorum set is down, and is not
@@ -149,7 +151,7 @@ def _divide_flat(entries: Sequence[NodeId], threshold: int) -> _Parts:
 
 
 def _divide_organisations(quorum_set: QuorumSet) -> _Parts:
-    """Divide organisations: the last 2Q - N are split inside, and the others stay whole."""
+    """Return the liars and both sides, splitting only the last 2Q - N organisations inside."""
     organisations = sorted(sorted(inner_set.validators) for inner_set in quorum_set.inner_sets)
     shared_count = max(0, 2 * quorum_set.threshold - len(organisations))
     whole = organisations[: len(organisations) - shared_count]
@@ -164,7 +166,7 @@ def _divide_organisations(quorum_set: QuorumSet) -> _Parts:
 
 
 def search(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting | None:
-    """Try every set in order of size, and every division of the rest.
+    """Find a smallest splitting set by trying all sets by size, and all divisions of the rest.
 
     Among the smallest sets, one whose liars need no false quorum sets is preferred, because
     verdicts are counted by the declared ones.
@@ -246,7 +248,10 @@ def _try_division(
 
 
 def _halves(rest: Sequence[NodeId]) -> Iterator[frozenset[NodeId]]:
-    """Each division into two sides once: the side of the first node, evenly divided ones first."""
+    """Yield one side of each way to divide `rest` in two, the most even divisions first.
+
+    It is the side with the first node, so no division occurs twice.
+    """
     first, *others = rest
     sizes = sorted(range(len(others)), key=lambda size: abs(len(rest) - 2 * (size + 1)))
     for size in sizes:
@@ -272,7 +277,7 @@ def convinced_members(
     *,
     deletion: bool,
 ) -> Sequence[NodeId]:
-    """The members of one side that have a quorum in that side and the liars, sorted."""
+    """Return the members of a side that have a quorum within that side and the liars, sorted."""
     sets = dict(quorum_sets)
     if deletion:
         sets |= {liar: QuorumSet(1, (liar,)) for liar in liars}
