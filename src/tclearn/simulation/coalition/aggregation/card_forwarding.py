@@ -19,7 +19,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.secure_aggregation.key_exchange import KeyCard, KeyMessage
 
 _FORWARDERS_MAX: Final = 5
-"""The members that pass one card on to one receiver. If all did, they would flood slow links."""
+"""The most members that forward one card to one receiver; more would flood slow links."""
 
 
 class CardForwarding:

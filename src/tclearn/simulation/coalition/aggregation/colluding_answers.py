@@ -62,7 +62,7 @@ def replace_claim(answer: Answer, side: str, about: NodeId, value: bytes) -> Ans
 def make_balancing_claim(
     own: MaskedContribution, keys: EpochKeys, answer: Answer, about: NodeId, rule: NormRule
 ) -> bytes:
-    """The claim about a pairwise mask that makes a member's own equation hold."""
+    """Compute the false claim about one pairwise mask that makes a cheat's equation hold."""
     pledge = decode_pledge(own.pledge)
     function = author_functional(rule, answer.collection, own.entry, own.proof)
     payload = masked_payload(rule, own.payload, pledge.payload)

@@ -19,7 +19,7 @@ class ByzantineAggregation(ClearAggregation):
     """A Byzantine hospital's aggregation, with the `frame` and `hide` faults."""
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
-        """Frame the victim if its update has arrived; otherwise use the updates that are shown."""
+        """Frame the victim if its update has arrived; else aggregate the updates not hidden."""
         slot = self._slot
         interposer = slot.config.interposer
         victim = None if interposer is None else interposer.victim(slot.number)

@@ -101,11 +101,11 @@ class Unmasking:
         """The allies that answer before this hospital in a dispute."""
 
     def begin(self) -> Effects:
-        """Send this hospital's seeds."""
+        """Start the unmasking by sending this hospital's mask seeds."""
         return (*self._reveal(self._opening.seeds()), self._wait(), *self._advance())
 
     def due(self, key: str) -> Effects:
-        """Reveal the shares for silent authors; if these do not suffice, name the authors."""
+        """On a timeout, reveal shares of the silent authors' seeds; on the next, report them."""
         if key != SILENT or self._slot.now() < self._deadline_us:
             return ()
         self._progress.is_overdue |= not self._slot.proposals.by_value
@@ -137,7 +137,7 @@ class Unmasking:
         return (*self._dispute(), *self._propose(), *self._forward())
 
     def _forward(self) -> Effects:
-        """If the sum is late or false, pass on what has arrived, so that all know the same."""
+        """If the sum is late or false, forward all received values, so that all peers have them."""
         if not self._opening.failed and not self._progress.is_overdue:
             return ()
         messages = self._progress.forwarding.take_unsent(self._slot.number)
@@ -213,7 +213,7 @@ class Unmasking:
         return True
 
     def _report_late(self, late: Sequence[NodeId]) -> Effects:
-        """Name the authors that are late, or else those whose two answers make them seem so."""
+        """Report the late authors, or instead any equivocators, who make others seem late."""
         liars = sorted(self._opening.dispute.equivocators, key=natural_sort_key)
         if late and liars:
             return [self._report_failure(liar, f"{liar} signed two answers") for liar in liars]

@@ -50,7 +50,7 @@ class SabotagedExchange(EpochExchange):
         return super()._put_to_vote(proposed)
 
     def _shrink(self, candidate: EpochCandidate) -> EpochCandidate:
-        """The epoch without as many honest members as a quorum can spare."""
+        """Return the epoch with as many honest members removed as still leaves a quorum."""
         members = frozenset(candidate.members)
         for victim in self._saboteur.find_honest(members):
             if greatest_quorum(members - {victim}, self._slot.state.members.quorum_sets):
@@ -58,7 +58,7 @@ class SabotagedExchange(EpochExchange):
         return self._exchange.candidate(candidate.number, members)
 
     def _falsify(self, candidate: EpochCandidate) -> EpochCandidate:
-        """The epoch with a false commitment of an honest pair, which would then have no keys."""
+        """Return the epoch with a false commitment for one honest pair, which then has no keys."""
         honest = self._saboteur.find_honest(candidate.members)
         if len(honest) <= 1:
             return candidate

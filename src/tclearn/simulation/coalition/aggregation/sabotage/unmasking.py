@@ -87,7 +87,10 @@ class SabotagedUnmasking(Unmasking):
         return () if self._saboteur.is_first(self._authors) else super()._answer()
 
     def _answer_each_differently(self) -> Iterator[Post]:
-        """Lie to each hospital about the masks of others, who hear the truth and reveal no seed."""
+        """Send each honest hospital another answer, which lies about other authors' masks.
+
+        Those authors hear the truth about their own masks, and so reveal no seed.
+        """
         slot = self._slot
         keys = self._slot.incarnation.masks
         honest = self._saboteur.find_honest(self._authors)
