@@ -28,8 +28,10 @@ from ..learning.validation.triggers import trigger_of
 from ..state.incarnation import Incarnation
 
 _COMPARABLE_PPM: Final = 50_000
-"""A baseline for a trigger is at most this much less accurate on G than the tested model. A barely
-trained model responds to triggers at random."""
+"""The most by which a reference model for a trigger may be less accurate on G than the tested.
+
+A barely trained model responds to triggers at random.
+"""
 _MARGIN_PPM: Final = 100_000
 """After a recall, a trigger's effect may exceed that in the good model by at most this."""
 _CONFIRMATION_PPM: Final = 50_000
@@ -62,10 +64,10 @@ class Examination:
         """Samples evaluated so far, for the simulated time."""
 
     def backdoor(self, target: Target) -> Harm | None:
-        """Return the harm if a trigger's effect has risen; otherwise None.
+        """Detect a backdoor: return the harm if the trigger's effect exceeds an ancestor's enough.
 
-        The good model is the first with the least effect: a backdoor can grow for some rounds
-        before it changes a single prediction on G.
+        Otherwise return None. The good model is the first with the least effect: a backdoor can
+        grow for some rounds before it changes a single prediction on G.
         """
         effect, rise = self._effect(self._tested, target), self._section.effect_ppm
         if effect < rise or not self._comparable_models:

@@ -23,7 +23,7 @@ class Experts:
     def __init__(self, incarnation: Incarnation) -> None:
         self._incarnation = incarnation
         self._opinions: dict[int, OpinionNotice] = {}
-        """By the round in which it was asked for, the opinion to repeat until it is decided."""
+        """This hospital's opinions by the round of their request; each is resent until decided."""
         self._decided: set[tuple[Digest, int]] = set()
         """The model and rating of each of this hospital's opinions on the ledger, accepted or
         not."""
@@ -57,7 +57,7 @@ class Experts:
         return (answer for answer in answers if answer not in self._decided)
 
     def _rate(self) -> int:
-        """The score on the experts' own patients, or on L while these give none."""
+        """Score the current model on the experts' patients, or on L if those yield no score."""
         incarnation = self._incarnation
         plan = self._incarnation.data.plan
         cases = self._incarnation.data.expert_set

@@ -62,7 +62,10 @@ class KeyWatch:
         return membership(Action.REPLACE, incarnation.node, reason, keys)
 
     def harm(self, models: Models) -> Harm | None:
-        """The first model in use with a forged update, once the key is replaced."""
+        """Return the evidence against the first model in use that has a forged update.
+
+        Return None until the stolen key has been replaced.
+        """
         for good, bad in pairwise(models if self._forged else ()):
             if bad.height in self._forged and self.may_disown(self._incarnation.node, bad.height):
                 return Harm(good, RecallEvidence(RecallGround.LEAKED_KEY, bad.height))

@@ -27,7 +27,7 @@ from .key_watch import KeyWatch
 
 
 class RecallManager:
-    """The recalls of one hospital."""
+    """Finds harm in accepted models, requests rollbacks, and votes on others' recalls."""
 
     def __init__(self, incarnation: Incarnation, section: RecallSection) -> None:
         self._incarnation = incarnation
@@ -66,7 +66,10 @@ class RecallManager:
     # As the author
 
     def examine(self, state: ChainState) -> Effects:
-        """Examine the current model if that is due, and after a restart; return the time for it."""
+        """Look for harm in the current model, if that is due or the hospital has restarted.
+
+        Return the effect that spends the simulated time for it.
+        """
         incarnation = self._incarnation
         count = state.round_count
         slot = state.height + 1
@@ -84,7 +87,11 @@ class RecallManager:
         return (Compute({Work.VALIDATE: needed_us}, "examined", slot),)
 
     def _find_harms(self, examination: Examination, state: ChainState) -> Iterator[Harm | None]:
-        """Yield checkable harms first, and loss before backdoors: broken models obey triggers."""
+        """Yield the result of each search: loss on G, backdoors, and then loss on local data.
+
+        Harms that every voter can check come first. Loss precedes backdoors, because a broken model
+        obeys triggers too.
+        """
         if "harm" in self._section.watch:
             yield examination.global_harm()
         yield from map(examination.backdoor, self._suspected_triggers(state))
@@ -92,7 +99,7 @@ class RecallManager:
             yield examination.local_harm()
 
     def _suspected_triggers(self, state: ChainState) -> list[Target]:
-        """The triggers that this hospital would call a backdoor."""
+        """Return the triggers to test: reported ones, and implausible ones if it scans."""
         reported = [target for since, target in self._reports if since <= state.round_count + 1]
         if "backdoor" not in self._section.watch:
             return reported

@@ -28,7 +28,7 @@ class RollbackCheck:
         return next((before for before, after in pairs if self._is_worse(before, after)), None)
 
     def is_loss_after(self, notice: RollBackNotice, state: ChainState) -> bool:
-        """Whether the model that followed the one of a notice was bad."""
+        """Whether this hospital would reject the successor of the model that a rollback targets."""
         pairs = pairwise(state.models)
         return any(
             before.height == notice.height and self._is_worse(before, after)
@@ -46,7 +46,10 @@ class RollbackCheck:
         return self._is_loss[name]
 
     def _best_score(self, model: AcceptedModel) -> int | None:
-        """The score on G that the successor of a model is held to; None after the first model."""
+        """Return the score on G against which a model's successor is validated.
+
+        Return None for the untrained model.
+        """
         if not model.height:
             return None
         if self._incarnation.data.is_committed:  # the recorded score was measured on another G

@@ -36,7 +36,7 @@ def notice_topic(notice: Notice) -> About | None:
 
 
 def is_overtaken(notice: Notice, state: ChainState) -> bool:
-    """Whether a rollback has withdrawn the model that a notice is about since it was signed."""
+    """Whether a notice is obsolete, because a rollback has since removed its model."""
     if isinstance(notice, RollBackNotice) and notice.reason == UNLEARNING:
         return unlearning_target(state.holdings, notice) is None
     if isinstance(notice, OpinionNotice | RollBackNotice):
