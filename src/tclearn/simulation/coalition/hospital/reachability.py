@@ -46,7 +46,10 @@ class Reachability:
         served_height: Callable[[], int],
         resume: Callable[[], Effects],
     ) -> None:
-        """`served_height` tells which model to serve, and `resume` starts the deferred work."""
+        """Set up the detector with two callbacks.
+
+        `served_height` tells which model to serve, and `resume` starts the deferred work.
+        """
         self.read_only = False
         """Whether the last probe found no quorum."""
         self._incarnation = incarnation
@@ -59,7 +62,10 @@ class Reachability:
         """This hospital, and those that have answered since the last probe."""
 
     def open(self) -> Effects:
-        """Watch a new slot. A new block proves no quorum: a single peer may have passed it on."""
+        """Start watching a new slot; a read-only hospital probes its peers at once.
+
+        A new block proves no quorum, because a single peer may have passed it on.
+        """
         self._has_probed = False
         return self._probe() if self.read_only else self._wait()
 

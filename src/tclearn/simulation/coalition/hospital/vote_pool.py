@@ -12,7 +12,7 @@ from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.seal import VoteSeal
 
 _Subject = tuple[Digest, Digest | None]
-"""What the votes of a certificate sign: a core hash and a restart nonce."""
+"""The core hash and restart nonce that the votes of a certificate sign."""
 
 
 class VotePool:
@@ -20,10 +20,10 @@ class VotePool:
 
     def __init__(self) -> None:
         self._by_peer: dict[NodeId, tuple[_Subject, tuple[VoteSeal, ...]]] = {}
-        """Each peer's latest certificate. With one entry for each, a liar displaces no other."""
+        """Each peer's latest certificate. One entry per peer keeps a liar from evicting others."""
 
     def join(self, peer: NodeId, block: Block, value: Digest) -> Block:
-        """Keep the votes of a block, which the caller has verified; return it with all known."""
+        """Pool a block's verified votes, and return the block with all votes known for it."""
         subject = value, block.seal.nonce
         self._by_peer[peer] = subject, block.seal.votes
         known = (
