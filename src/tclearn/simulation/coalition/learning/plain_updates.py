@@ -44,7 +44,7 @@ def keep_finite(updates: Sequence[PlainUpdate]) -> list[PlainUpdate]:
 
 
 def name_updates(updates: Sequence[PlainUpdate]) -> tuple[tuple[str, int, Digest], ...]:
-    """What tells some updates from any others, without holding their memory."""
+    """Return a small cache key for some updates: author, row count and digest of each."""
     return tuple((update.author, update.sample_count, update.delta.digest) for update in updates)
 
 
@@ -86,7 +86,7 @@ SentUpdates: TypeAlias = tuple[tuple[UpdateEntry, bytes, bytes], ...]
 
 
 class LastUpdates:
-    """The updates of the draft that was read last.
+    """A cache of the decoded updates of the most recently read proposal.
 
     Every hospital needs them when the draft arrives, and again to validate it.
     """

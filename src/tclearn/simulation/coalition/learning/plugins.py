@@ -179,7 +179,7 @@ _PARAMETERS: Final = {
     "own": "collude",
     "scores": "poison_scores",
 }
-"""The hook that a function with any other name stands for, by its first parameter."""
+"""Maps a function's first parameter to its hook, for functions that have no hook's name."""
 
 _WHERE_ARGUMENTS_GO: Final = (
     "declare it after the standard parameters, as in poison_update(update, chance, factor=1)"
@@ -236,7 +236,7 @@ def _load_attack_plugins(name: str) -> list[_Hook]:
 
 
 def with_public(attack: Attack, public: PublicRound) -> Attack:
-    """The attack in one round: a user's function that asks for `public` then gets it."""
+    """Return the attack with the round's public information, for a custom function's `public`."""
     plugin = attack.form.run
     if isinstance(plugin, _UpdatePlugin | _CollusionPlugin):
         return _as_attack(replace(plugin, public=public))
@@ -322,14 +322,14 @@ def call_without_rng(function: Plugin, seed: int, *arguments: Any) -> Any:
 
 
 def _seeded_by(seed: int) -> AbstractContextManager[None]:
-    """Seed the global generators, so that they do not repeat a generator with that very seed."""
+    """Seed the global generators from `seed`, but differently from a generator with that seed."""
     return seeded(stream_seed(seed, "global-generators"))
 
 
 def to_tensor(
     result: Any, shape: Sequence[int], function: Plugin, *, finite: bool = False
 ) -> torch.Tensor:
-    """The result of a user's function, as numbers of a shape in which -1 is any length."""
+    """Convert a custom function's result to a tensor, and check its shape; -1 is any length."""
     try:
         numbers = torch.as_tensor(result).detach().float()
     except TypeError, ValueError, RuntimeError:

@@ -8,7 +8,7 @@ from array import array
 
 
 class RoundNumbers:
-    """Numbers the slots as the first hospital opens them, also where the ledger forks."""
+    """Maps slots to rounds. The first hospital to open a slot fixes its round, even in a fork."""
 
     def __init__(self) -> None:
         self._rounds = array("q", [0])

@@ -66,7 +66,7 @@ def check_public_sets(
 def _check_zero_start(
     spec: ModelSpec, unscored: Samples, score: Score, epsilon_ppm: int | None
 ) -> None:
-    """Blame the start at zero for a set without a score, if random weights have one there."""
+    """Raise an error that blames `model.from_zero`, if random weights would have a score."""
     if spec.start != "zero":
         return
     weights = initial_weights(replace(spec, start="uniform"), 0)
@@ -94,7 +94,10 @@ def check_withdrawals(
 def explain_withdrawal(
     spec: ModelSpec, thresholds: Thresholds, records: RecordSet, block_count: int, round_number: int
 ) -> str | None:
-    """The problem if withdrawals leave the first blocks of G without a score in a round."""
+    """Explain why withdrawals leave G without a score in a round; None if they do not.
+
+    G consists of its first `block_count` blocks of data.
+    """
     remaining = records.at(block_count, round_number)
     row_count = len(records.rows(block_count, 0))
     if len(remaining) == row_count or _always_scores(spec, thresholds):

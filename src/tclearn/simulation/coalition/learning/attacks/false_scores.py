@@ -34,7 +34,7 @@ def falsify_sheet(
     round_number: int,
     seed: int,
 ) -> Sheet:
-    """The sheet that a hospital signs instead of its honest one; the same, unless it lies."""
+    """Return the score sheet that a hospital signs: falsified if it lies, else unchanged."""
     lie = find_lie(faults, sheet.scorer, round_number)
     if lie is None:
         return sheet

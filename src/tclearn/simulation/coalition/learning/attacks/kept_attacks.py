@@ -1,4 +1,4 @@
-"""Keeps the updates that attackers compute with a GPU, which may not repeat them later."""
+"""Caches for resuming the updates that attackers compute on a GPU, which is not reproducible."""
 
 from collections.abc import Callable, Sequence, Set
 from typing import Final, TypeAlias
@@ -19,7 +19,7 @@ _Choice: TypeAlias = tuple[Deltas, Set[NodeId] | None]
 def keep_on_gpu[Result](
     spec: ModelSpec, form: Form[Result], inputs: Inputs, compute: Callable[[], Result]
 ) -> Result:
-    """Like `remember`, but a CPU computes the same again, and needs no space for it."""
+    """Compute a result, and cache it for resuming only on a GPU, since a CPU can repeat it."""
     return compute() if spec.device == CPU else remember(form, inputs, compute)
 
 

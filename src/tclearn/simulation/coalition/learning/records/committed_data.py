@@ -23,7 +23,7 @@ from .salts import RandomSalts, SeedSalts, assign_set_salts, derive_set_salts, s
 
 
 class CommittedData:
-    """The data of a coalition that keeps them in blocks. No hospital holds this."""
+    """All hospitals' records, if data arrive or are withdrawn. No hospital holds this."""
 
     def __init__(
         self,

@@ -64,7 +64,7 @@ class CommittedSet:
         self._rules = rules
 
     def count_available(self, state: ChainState) -> int:
-        """The number of blocks that have arrived when the round after a chain starts."""
+        """Return the number of data blocks that have arrived by the round after `state`."""
         calendar = self._rules.calendar
         return 1 if calendar is None else calendar.arrived(state.round_count + 1)
 
@@ -92,7 +92,7 @@ class CommittedSet:
         )
 
     def blocks_from(self, first: int, state: ChainState) -> tuple[DataBlock, ...]:
-        """The commitments to the blocks from number `first` on that have arrived after a chain."""
+        """Return the commitments to the arrived data blocks, from number `first` on."""
         return tuple(self.block(number) for number in range(first, self.count_available(state)))
 
     @cached_property
@@ -102,7 +102,7 @@ class CommittedSet:
         return self.records.records
 
     def _quality(self, rows: Rows) -> float:
-        """The share of variance that is not noise for square images, or else of filled cells."""
+        """Rate rows from 0 to 1: square images by non-noise variance, others by filled cells."""
         if not len(rows):
             return 0
         _, *sides = self._rules.image_shape or (0,)
@@ -126,7 +126,9 @@ class GlobalRecords(CommittedSet):
         return self.records.at(len(holdings_of(state).global_set), state.round_count + 1)
 
     def best_score(self, plan: TrainingPlan, state: ChainState, file_of: FileOf) -> int | None:
-        """The best score on today's G among the models in use since G last grew; None before any.
+        """Return the best score on the current G among the models in use since G last grew.
+
+        Return None if there is no such trained model.
 
         The scores on the ledger cannot serve, because they were measured on another G.
         """
@@ -148,7 +150,10 @@ class GlobalRecords(CommittedSet):
         return max((self._scores[samples, model.file] for model in models), default=None)
 
     def _check_withdrawals(self, plan: TrainingPlan, state: ChainState) -> None:
-        """Slow votes can leave G with fewer blocks than the check before the run has assumed."""
+        """Raise `DataError` if withdrawals leave the current G without a score.
+
+        Slow votes can leave G with fewer blocks than the check before the run has assumed.
+        """
         block_count = len(holdings_of(state).global_set)
         number = state.round_count + 1
         problem = explain_withdrawal(plan.model, plan.thresholds, self.records, block_count, number)

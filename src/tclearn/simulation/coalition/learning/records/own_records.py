@@ -1,4 +1,4 @@
-"""The records that a chain allows one hospital in its next round, and the commitments to them.
+"""One hospital's training and validation sets in each round, and its commitments to them.
 
 The sets are a function of the chain. A hospital after a crash, and an auditor who has the data,
 therefore find the same ones.
@@ -54,7 +54,7 @@ class OwnRecords:
         return Share(train, self.local.records.at(block_count, round_number))
 
     def has_withdrawal(self, before: ChainState, after: ChainState) -> bool:
-        """Whether patients whom the hospital could train on before a block withdraw after it."""
+        """Whether any training patient withdraws between the chain states `before` and `after`."""
         block_count, round_number = self._position(before)
         rows_before = self.train.records.rows(block_count, round_number)
         rows_after = self.train.records.rows(block_count, after.round_count + 1)
@@ -86,7 +86,7 @@ class OwnRecords:
         return samples, digest("tclearn/reviewed-blocks/v1", [*roots])
 
     def patients(self, state: ChainState) -> Mapping[int, frozenset[int]]:
-        """The numbers of the training patients, by block. A patient has one number in all."""
+        """Return the training patients' numbers by data block; they are the same in all blocks."""
         train = self.train.records
         rows = train.rows(*self._position(state))
         blocks = train.blocks[rows]
@@ -96,9 +96,9 @@ class OwnRecords:
         }
 
     def before_withdrawn(self, state: ChainState, until: int) -> AcceptedModel | None:
-        """The last model without the patients who left the training set up to a round.
+        """Return the last model from before training on patients who withdrew by round `until`.
 
-        None if the current model is without them already.
+        Return None if the current model is without them already.
         """
         train = self.train.records
         for holding in holdings_of(state).hospitals[self.node]:
@@ -110,7 +110,7 @@ class OwnRecords:
     # Commitments
 
     def statement(self, state: ChainState) -> DataStatement:
-        """The statement that the hospital signs with its update in the next round."""
+        """Return the data commitment that the hospital signs with its next update."""
         holdings = holdings_of(state)
         # It names the blocks that have arrived and are not on the ledger: its own, and those of G.
         return DataStatement(
@@ -145,7 +145,7 @@ class OwnRecords:
         return withdrawn
 
     def renew_salts(self, state: ChainState) -> SaltSecrets | None:
-        """Move random secrets on to the next round, and return them if they have changed."""
+        """Ratchet the random salt secrets to the next round; return them if they have changed."""
         if (
             self.salts.stored_secrets is None
             or state.round_count + 1 in self.salts.stored_secrets.roots
@@ -155,7 +155,7 @@ class OwnRecords:
         return self.salts.stored_secrets
 
     def _position(self, state: ChainState) -> tuple[int, int]:
-        """The number of the hospital's blocks on the ledger, and that of the next round."""
+        """Return the count of this hospital's data blocks on the ledger, and the next round."""
         return len(holdings_of(state).hospitals[self.node]), state.round_count + 1
 
 

@@ -42,7 +42,7 @@ class SetSalts:
     """A label that separates the blocks of two sets with the same source."""
 
     def block_root(self, number: int, record_digests: Records) -> Digest:
-        """The root of a block of the set."""
+        """Return the salted Merkle root of the records in one block of data."""
         return salted_root(
             record_digests, _salts(self.source, f"{self.label} {number}", len(record_digests))
         )
@@ -87,11 +87,11 @@ class SeedSalts:
         self._source = train.source
 
     def round_root(self, number: int, record_digests: Records) -> Digest:
-        """The root of the training records of a round."""
+        """Return the salted Merkle root that commits to a round's training records."""
         return salted_root(record_digests, self.round_salts(number, len(record_digests)))
 
     def round_salts(self, number: int, count: int) -> bytes:
-        """The salts that open the root of a round."""
+        """Return one salt for each record of a round, with which its root can be verified."""
         return _salts(self._source, f"round {number}", count)
 
 
@@ -106,7 +106,7 @@ class RandomSalts:
         """The hospital's current secrets."""
 
     def round_root(self, number: int, record_digests: Records) -> Digest:
-        """The root of the training records of a round."""
+        """Return the salted Merkle root of a round's records; a new round ratchets the secret."""
         if number not in self.stored_secrets.roots:
             # The hash replaces the secret, so the salts of earlier rounds cannot be computed again.
             current = digest("tclearn/salt-ratchet/v1", self.stored_secrets.current)
@@ -121,7 +121,7 @@ class RandomSalts:
         return self.stored_secrets.roots[number]
 
     def round_salts(self, number: int, count: int) -> bytes | None:
-        """The salts that open the root of a round; None if they are destroyed."""
+        """Return the salts of a round's records; None unless it is the latest round."""
         if number != max(self.stored_secrets.roots, default=None):
             return None
         return _salts(self.stored_secrets.current, f"round {number}", count)

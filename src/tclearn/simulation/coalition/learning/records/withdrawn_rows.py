@@ -29,7 +29,7 @@ class WithdrawalOrder:
     """The training set before any withdrawal."""
 
     def list_remaining(self, count: int) -> NDArray[np.int64]:
-        """The positions in `first` of the last `count` rows to be withdrawn."""
+        """Return the positions in `first` of the rows that remain when only `count` are left."""
         order = stream(self.seed, self.node, "consent").permutation(len(self.first))
         return np.sort(order[:count])
 

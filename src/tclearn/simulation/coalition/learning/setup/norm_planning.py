@@ -117,7 +117,7 @@ def _list_layers(parameters: Sequence[str]) -> str:
 
 
 def _adaptive_rule(proof: ProofSection) -> AdaptiveRule | None:
-    """The rule of the genesis for `proof.adaptive`."""
+    """Convert `proof.adaptive` to the rule that the genesis block records."""
     section = proof.adaptive
     if section is None:
         return None
@@ -126,7 +126,7 @@ def _adaptive_rule(proof: ProofSection) -> AdaptiveRule | None:
 
 
 def _search_rule(protection: ProtectionSection | None) -> SearchRule | None:
-    """The rule of the genesis for `protection.search`."""
+    """Convert `protection.search` to the rule that the genesis block records."""
     if protection is None or protection.search is None:
         return None
     section = protection.search

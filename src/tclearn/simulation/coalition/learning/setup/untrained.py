@@ -17,7 +17,7 @@ from ..scorable import score_global_set
 
 @dataclass(frozen=True, eq=False)
 class UntrainedModel:
-    """The first model. It is scored only on demand, when a run has its workers and kept work."""
+    """The initial model, scored lazily so that the run's workers and caches can be used."""
 
     file: bytes = field(repr=False)
     spec: ModelSpec

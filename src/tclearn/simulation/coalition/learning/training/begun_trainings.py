@@ -1,4 +1,4 @@
-"""The trainings of recent rounds: each is computed once, or recalled after an interruption."""
+"""Caches recent rounds' trainings, so each is computed once, or loaded after an interruption."""
 
 from collections.abc import Iterator, Sequence
 from copy import copy
@@ -19,10 +19,10 @@ ROUNDS_MAX: Final = 4
 
 
 class BegunTrainings:
-    """Begins the trainings of an `UpdateMaker`, and holds them until its records change."""
+    """Starts the trainings of an `UpdateMaker`, and caches them until its records change."""
 
     def __init__(self, maker: UpdateMaker, summaries: Summaries | None) -> None:
-        """With `summaries`, a run keeps only those of decided updates for resuming."""
+        """Start empty; with `summaries`, only summaries of decided updates are stored."""
         self.maker = maker
         self._summaries = summaries
         spec = maker.plan.model
@@ -31,13 +31,13 @@ class BegunTrainings:
         self._rounds: dict[RoundStart, dict[str, Pending[TrainingResult]]] = {}
 
     def with_maker(self, maker: UpdateMaker) -> BegunTrainings:
-        """The trainings on other records, of which none has begun."""
+        """Return a copy with an empty cache that trains with another `maker`."""
         other = copy(self)
         other.maker, other._rounds = maker, {}
         return other
 
     def has_begun(self, this_round: RoundStart, instance: str) -> bool:
-        """Whether the training of an instance is held."""
+        """Whether an instance's training for this round is in the cache."""
         return instance in self._rounds.get(this_round, ())
 
     def forget(self, height: int) -> bool:
@@ -50,7 +50,7 @@ class BegunTrainings:
     def begin(
         self, this_round: RoundStart, instances: Sequence[str]
     ) -> dict[str, Pending[TrainingResult]]:
-        """The trainings of some instances; those that have not begun begin now."""
+        """Return the instances' pending trainings, and start those that are not cached yet."""
         if this_round not in self._rounds:
             make_room(self._rounds)
         begun = self._rounds.setdefault(this_round, {})
@@ -66,7 +66,7 @@ class BegunTrainings:
     def _begin_summarised(
         self, this_round: RoundStart, instances: Sequence[str], summaries: Summaries
     ) -> Iterator[tuple[str, Pending[TrainingResult]]]:
-        """Recall the summary of each training, or else begin it and note its summary."""
+        """Load each training's stored summary, or else start the training and summarise it."""
         new = {}
         for name in instances:
             entry = find_summary(partial(self.maker.describe, this_round, name))
@@ -82,14 +82,14 @@ class BegunTrainings:
             yield name, finished.then(partial(summaries.note, this_round.slot, entry, training))
 
     def _retrain(self, this_round: RoundStart, instance: str) -> TrainingResult:
-        """A training with the values of its update, of which only a summary was kept."""
+        """Train again to recover an update of which only a summary was stored."""
         (training,) = self._recall_or_begin(this_round, [instance])
         return self.maker.finish(this_round, instance, training.result())
 
     def _recall_or_begin(
         self, this_round: RoundStart, instances: Sequence[str]
     ) -> list[Pending[TrainingResult]]:
-        """Begin the trainings that no interrupted attempt or earlier step of an audit has kept."""
+        """Load the trainings that an interrupted run or an audit has stored, and start the rest."""
         spec = self.maker.plan.model
         form = make_training_form(spec)
         store = self.maker.workers.trainings
@@ -109,6 +109,6 @@ class BegunTrainings:
 
 
 def make_room(remembered: dict[Any, Any]) -> None:
-    """Forget the oldest rounds."""
+    """Evict a cache's oldest rounds until it has room for one more."""
     while len(remembered) >= ROUNDS_MAX:
         del remembered[next(iter(remembered))]

@@ -26,10 +26,10 @@ _JointKey: TypeAlias = tuple[int, bytes, Attack, VoteLimits]
 
 
 class Collusion:
-    """What the colluders of a run have agreed on."""
+    """Computes and caches the updates that the colluders of a run submit."""
 
     def __init__(self, voters: Voters, *, together: bool) -> None:
-        """With `together`, all instances train in every round."""
+        """Start with no updates; with `together`, all instances train in every round."""
         self.voters = voters
         self._together = together
         self._updates: dict[_JointKey, Mapping[NodeId, Delta]] = {}
@@ -50,7 +50,7 @@ class Collusion:
         norm: Norm | None,
         turn: Turn | None,
     ) -> Delta:
-        """An instance's part in an attack. It depends on the records of now, so it cannot wait."""
+        """Return a colluder's update, computed now because the records may change later."""
         limits = find_vote_limits(trainings.maker.plan, threshold, this_round.number)
         key = this_round.slot, this_round.base_file, attack, limits
         node = NodeId(hospital_of(instance))
@@ -93,7 +93,7 @@ class Collusion:
         return self._updates[key][node]
 
     def _with_next_records(self, trainings: BegunTrainings, state: ChainState) -> BegunTrainings:
-        """The trainings once every hospital has loaded its records for the round after a chain.
+        """Return the trainings as if every hospital had loaded its records for the next round.
 
         An attack must not depend on which hospitals happen to have opened the slot already.
         """
@@ -115,6 +115,6 @@ class Collusion:
 
 
 def _share_equal(updates: Deltas) -> Mapping[NodeId, Delta]:
-    """The updates of colluders; those who send the same tensor get the same `Delta`."""
+    """Wrap the colluders' tensors as `Delta` objects, with one object for a shared tensor."""
     by_identity = {id(tensor): Delta(tensor) for tensor in updates.values()}
     return {node: by_identity[id(tensor)] for node, tensor in updates.items()}

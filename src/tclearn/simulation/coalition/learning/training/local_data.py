@@ -114,11 +114,14 @@ class LocalData:
         self._train_on(self._order.restrict_to_consent(self._share.train, state))
 
     def restrict(self, count: int) -> None:
-        """Train on only this many of the first records; an audit may return to a larger number."""
+        """Train on the `count` rows that withdrawals leave; an audit may raise it again."""
         self._train_on(self._order.take_remaining(count))
 
     def preview_withdrawal(self, fraction_ppm: int) -> tuple[int, Digest]:
-        """The number and digest of the records that a withdrawal of at least one would leave."""
+        """Return the number and digest of the rows that withdrawing a fraction would leave.
+
+        At least one row is withdrawn.
+        """
         left = count_remaining(len(self._share.train), fraction_ppm)
         return left, self._commit(self._order.take_remaining(left))
 

@@ -1,4 +1,4 @@
-"""The updates that a hospital may have signed in the slots that it has not yet passed.
+"""Caches each hospital's updates for the slots that it has not finished, across crashes.
 
 After a crash, a hospital asks for its update again, and must get the one that it signed. Training
 on a GPU may give other bits the next time, so the update is kept, as on that hospital's disk. The
@@ -27,7 +27,7 @@ class Request:
     """The records, which a hospital loads anew after a crash."""
 
     def repeats(self, other: "Request") -> bool:
-        """Whether both ask for the same update."""
+        """Whether another request has the same inputs, and so asks for the same update."""
         if (self.slot, self.settings) != (other.slot, other.settings):
             return False
         pairs = zip(self.sets, other.sets, strict=True)
@@ -35,7 +35,7 @@ class Request:
 
 
 class OpenUpdates:
-    """The updates that each instance has begun."""
+    """A cache of each instance's pending updates, by their inputs."""
 
     def __init__(self) -> None:
         self._begun: dict[str, list[tuple[Request, Pending[TrainingResult]]]] = defaultdict(list)

@@ -57,7 +57,7 @@ class OwnTraining:
         self._batch.renew(self._instance, samples, global_set)
 
     def follow(self, before: ChainState, core: Core, after: ChainState) -> None:
-        """Carry the client momentum, or the state of a custom loop, over a block."""
+        """Update the client momentum, or the state of a custom loop, after a new block."""
         self._batch.follow(self._instance, before, core, after)
 
     # As an attacker

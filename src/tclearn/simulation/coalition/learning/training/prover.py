@@ -50,7 +50,7 @@ class Prover:
     def __init__(
         self, data: LocalData, rules: RoundRules, randomness: OwnRandomness, *, widens: bool = False
     ) -> None:
-        """With `widens`, an attacker draws the randomness of its commitments too wide."""
+        """Set up the prover; `widens` turns on an attacker's `long-randomness` fault."""
         self._data = data
         self._rules = rules
         self._randomness = randomness
@@ -127,7 +127,10 @@ class Prover:
         return mask
 
     def _describe(self, update: TrainedUpdate, place: UpdateContext) -> list[Value]:
-        """What can differ between two proofs of one run; the randomness names the instance."""
+        """Return a proof's cache key: all inputs that can differ within a run.
+
+        The randomness identifies the instance.
+        """
         _, integers, secrets = self._inputs(update, place)
         position = [place.parent, place.base, place.direction or b""]
         is_honest = self._commit is commit

@@ -1,4 +1,6 @@
-"""Replaces the kept updates of a decided round by summaries, if only their mean has read them.
+"""Saves disk space for resuming, by replacing a decided round's updates with summaries.
+
+This applies only if the updates are used for nothing but their mean.
 
 A resumed run plays every round again. In a plain run, that needs only the digest and the norms of
 each update, because `build_model` keeps the mean, and the ledger stores that model anyway. The
@@ -59,14 +61,15 @@ _SUMMARY: Final = Form(_write_summary, _read_summary)
 
 
 def find_summary(inputs: Inputs) -> Entry[Summary]:
-    """The place of the summary of the training with these inputs."""
+    """Return the cache entry for the summary of the training with these inputs."""
     return Entry(_SUMMARY, lambda: ["summary", inputs()])
 
 
 class SummarisedDelta(Delta):
-    """An update of an earlier attempt, which is trained again only if its values are read.
+    """An update of a resumed run, known by its summary and retrained only if values are read.
 
-    That takes a damaged file, or a second leader of the decided slot who had not yet averaged.
+    That happens only after a damaged file, or if a second leader of the decided slot had not yet
+    averaged.
     """
 
     def __init__(self, summary: Summary, length: int, retrain: Callable[[], Delta]) -> None:
@@ -94,12 +97,12 @@ class SummarisedDelta(Delta):
 
     @property
     def values(self) -> NDArray[np.float32]:
-        """The values; raises `StoreError` if training now gives other ones."""
+        """The update's values; raises `StoreError` if retraining gives different ones."""
         return self._whole.values
 
     @property
     def file(self) -> bytes:
-        """The file; raises like `values`."""
+        """The update's file; raises `StoreError` if retraining gives a different one."""
         return self._whole.file
 
     @cached_property
@@ -115,7 +118,7 @@ class SummarisedDelta(Delta):
 
 @dataclass(frozen=True, slots=True)
 class _WholeUpdate:
-    """An update whose file is still kept."""
+    """An update that is still stored in full, with the summary that will replace it."""
 
     slot: int
     name: Digest
@@ -124,14 +127,14 @@ class _WholeUpdate:
     summary: Summary
 
     def replace(self) -> None:
-        """Keep the summary instead of the file."""
+        """Store the summary, and delete the update's file."""
         self.entry.recall_or(lambda: self.summary)
         if (store := current_store()) is not None:
             store.discard(self.name)
 
 
 class Summaries:
-    """The summaries of one run."""
+    """Tracks a run's stored updates, and replaces them by summaries once they are decided."""
 
     def __init__(self, spec: ModelSpec) -> None:
         self._spec = spec
@@ -140,7 +143,7 @@ class Summaries:
     def recall(
         self, entry: Entry[Summary], retrain: Callable[[], TrainingResult]
     ) -> TrainingResult:
-        """The training of a kept summary; `retrain` is called only if its values are read."""
+        """Load a training from its summary; `retrain` runs only if the update's values are read."""
         summary = entry.recall_or(lambda: self._summarise(retrain()))
         delta = SummarisedDelta(summary, parameter_count(self._spec), lambda: retrain().delta)
         return TrainingResult(delta, summary.state, summary.diverged, summary.shortening)
@@ -152,7 +155,7 @@ class Summaries:
         training: Pending[TrainingResult],
         finished: TrainingResult,
     ) -> TrainingResult:
-        """Note that the run keeps the result of a `training`; return what was made of it."""
+        """Register a stored `training` for replacement by a summary, and return `finished`."""
         name = training.result().delta.digest
         self._whole_updates.append(_WholeUpdate(slot, name, entry, self._summarise(finished)))
         return finished

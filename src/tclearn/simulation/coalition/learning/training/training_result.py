@@ -1,4 +1,4 @@
-"""The result of one hospital's training, and the form in which an unfinished run keeps it."""
+"""The result of one hospital's training, and its serialiser for resuming a run."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -26,7 +26,7 @@ class TrainingResult:
 
 
 def make_training_form(spec: ModelSpec) -> Form[TrainingResult]:
-    """The form of a training as it ends: the delta as an update file, and the state."""
+    """Return the serialiser that caches a training's update file and state for resuming."""
 
     def write(trained: TrainingResult) -> list[bytes]:
         return [trained.delta.file, *TENSORS.write([trained.state])]

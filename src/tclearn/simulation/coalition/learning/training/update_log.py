@@ -19,7 +19,7 @@ from tclearn.ledger.rule_notes import UpdateWeights
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """How an update came about, as only its author and the observer know it."""
+    """Facts about how an update was made, which only its author and the observer know."""
 
     norm: float
     """The Euclidean norm after training and attack; NaN if an entry is NaN."""
@@ -34,7 +34,7 @@ class Origin:
     integers: NDArray[np.int64] | None = field(default=None, repr=False, compare=False)
     """The submitted update in integers, int64[n_params], if norms are proven; no table keeps it."""
     statistics_norm: float | None = None
-    """The part of `norm` that running statistics have; None for a model without them."""
+    """The norm of the update's running statistics alone; None for a model without them."""
     rounding_error: float = 0.0
     """The distance of the integers from the clipped update, as a share of its norm."""
     diverged: bool = False
@@ -85,7 +85,7 @@ class UpdateRow:
 
     @property
     def listed_fate(self) -> UpdateOutcome:
-        """The update's outcome as the blocks show it, which do not record the weights."""
+        """The update's outcome according to the ledger, which does not record weights of zero."""
         return self.dropped_from or self.fate
 
 
@@ -97,7 +97,7 @@ def postpones_round(core: Core) -> bool:
 
 
 _Name = tuple[int, UpdateEntry]
-"""The slot of an update, and a text that identifies its entry."""
+"""The key of an update: its slot and its ledger entry."""
 _Submission = tuple[int, str]
 """The slot of an update, and the instance that sent it."""
 

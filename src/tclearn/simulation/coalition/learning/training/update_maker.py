@@ -65,7 +65,7 @@ class RoundStart:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class UpdateMaker:
-    """All instances with their records at one moment; a change of records makes a new one."""
+    """Trains the updates of all instances on fixed records; new records need a new maker."""
 
     plan: TrainingPlan
     secret: Secret = field(repr=False)
@@ -85,16 +85,16 @@ class UpdateMaker:
         return trains_as_batch(self.plan.model, self.plan.training, has_workers=has_workers)
 
     def with_records(self, instance: str, samples: Samples, global_set: Samples) -> Self:
-        """The maker once an instance has another training set and G."""
+        """Return a copy in which an instance has another training set and shared validation set."""
         jobs = {**self.jobs, instance: replace(self.jobs[instance], samples=samples)}
         return replace(self, jobs=jobs, global_sets={**self.global_sets, instance: global_set})
 
     def list_training_with(self, instance: str) -> list[str]:
-        """An instance, and all others but those whose patients have all withdrawn."""
+        """Return an instance and the others that train with it: those with any rows left."""
         return [name for name, job in self.jobs.items() if name == instance or len(job.samples)]
 
     def describe(self, this_round: RoundStart, instance: str) -> Value:
-        """What can differ between two trainings of one run."""
+        """Return a training's cache key: all inputs that can differ within a run."""
         job = self.jobs[instance]
         # Only a user's loop reads its state while it trains; momentum is added afterwards.
         state = this_round.state_of(instance) if self.plan.training.loop else {}
@@ -129,7 +129,7 @@ class UpdateMaker:
             begun.update(zip(batch, self._begin_batch(this_round, base, batch), strict=True))
 
         def train_on_demand(instance: str) -> TrainingResult:
-            """Other attackers may read a discarded training, or no honest update may come."""
+            """Run a skipped training after all: attackers may read it, or get no honest update."""
             return self._begin_batch(this_round, base, [instance])[0].result()
 
         return [begun.get(name) or Pending(partial(train_on_demand, name)) for name in instances]
@@ -217,7 +217,7 @@ class UpdateMaker:
     def _starts(
         self, slot: int, base: torch.Tensor, instances: Sequence[str]
     ) -> list[torch.Tensor]:
-        """The weights that each instance trains from: the first model's, if its own are stale."""
+        """Return the weights to train from: the base, or the initial ones with `stale-model`."""
         kinds = [{attack.kind for attack in self.attacks(name, slot)} for name in instances]
         if not any("stale-model" in own_kinds for own_kinds in kinds):
             return [base] * len(instances)
@@ -240,7 +240,10 @@ class UpdateMaker:
         return self.jobs[instance].attacks(self.round_numbers.of(slot))
 
     def discards_training(self, instance: str, slot: int) -> bool:
-        """Whether an instance is a colluder that need not train, or update its momentum."""
+        """Whether an instance may skip training, because its attacks use only honest updates.
+
+        Its momentum is then not updated either.
+        """
         plan = self.plan
         # A loop's state is saved, shortening is recorded, and a policy's bits depend on its batch.
         if plan.training.loop or plan.step_limit or plan.model.task.is_policy:
@@ -279,5 +282,5 @@ def _train_batch(
 
 
 def _describe_poisoning(instance: str, this_round: RoundStart, number: int, delta: Delta) -> Value:
-    """What can differ between two custom attacks of one run on a trained update."""
+    """Return the cache key of a custom attack on a trained update."""
     return ["poisoning", instance, this_round.slot, number, this_round.base_digest, delta.digest]

@@ -23,13 +23,13 @@ from ..plan import TrainingPlan
 
 
 def trigger_of(target: Target, limit_ppm: int) -> Trigger:
-    """A trigger in the integers of the ledger."""
+    """Convert a backdoor target to the ledger's integer form, with a limit on its effect."""
     features = sorted((column, round(value * MILLION)) for column, value in target.trigger)
     return Trigger(target.label, tuple(features), limit_ppm)
 
 
 def target_of(trigger: Trigger) -> Target:
-    """A trigger of the ledger as it is applied to samples."""
+    """Convert a trigger from the ledger's integer form to a target that can be applied."""
     features = tuple((column, value / MILLION) for column, value in trigger.features)
     return Target(trigger.label, None, features)
 
