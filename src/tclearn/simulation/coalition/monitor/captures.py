@@ -25,7 +25,7 @@ class Captures:
         self._forked: CapturedCommittee | None = None
 
     def follow(self, followed: FollowedBlock) -> None:
-        """Note if a block has a rival, or if attackers alone could accept its model."""
+        """Record a captured committee if a block forks, or attackers alone could accept it."""
         members, span, timeline = followed.members, followed.span, self._timeline
         if not members.committee:
             return

@@ -18,7 +18,7 @@ from tclearn.ledger.membership import Membership
 from tclearn.ledger.state import ChainState
 
 _WAITING_MAX: Final = 8
-"""The most blocks that wait for a correct replica, since all correct ones may be cut off."""
+"""The most blocks held back until a correct hospital records them; all may be cut off."""
 
 _Appended: TypeAlias = tuple[Block, ChainState, ChainState, int]
 """A block, the states before and after it, and the time at which a hospital recorded it."""
@@ -53,7 +53,7 @@ class FollowedBlock:
 
 
 class Witnesses(Protocol):
-    """Says which hospitals are correct, so that their replicas can be believed."""
+    """Tells the chain follower which hospitals are correct, so that it prefers their blocks."""
 
     byzantine: set[NodeId]
 
@@ -62,7 +62,7 @@ class Witnesses(Protocol):
 
 
 class ChainFollower:
-    """Hears of the blocks of all replicas, and announces each to its `listeners`."""
+    """Receives the blocks of all replicas, and announces each block once to its `listeners`."""
 
     def __init__(self, witnesses: Witnesses) -> None:
         self.listeners: list[Callable[[FollowedBlock], None]] = []

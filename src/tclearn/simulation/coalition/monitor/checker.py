@@ -62,7 +62,7 @@ _FORGET_EVERY = 32
 """Blocks between two clean-ups, which keep the memory of a long run flat."""
 
 _JUDGED = tuple(invariant for invariant in Invariant if invariant not in CONDITIONAL)
-"""The invariants of every run."""
+"""The invariants that are checked in every run."""
 
 _HELD: Mapping[Invariant, str] = {
     Invariant.AGREEMENT: "no two honest hospitals recorded different blocks at one height",
@@ -79,7 +79,7 @@ _Judgement: TypeAlias = tuple[int, Digest, bool]
 
 
 class InvariantChecker:
-    """Watches a run; ask for `findings` when it is over."""
+    """Checks a run's invariants at each event, and reports them in `findings` at the end."""
 
     def __init__(
         self,
@@ -329,7 +329,7 @@ class InvariantChecker:
         return max(self._chains.values(), key=lambda state: state.height, default=self._start)
 
     def _check_quarantine(self, instance: str, block: Block, time_us: int) -> None:
-        """Judge the quarantine of a blameless hospital by the candidates that the chain counts."""
+        """Check that the quarantine of a blameless hospital had cause; else record a violation."""
         notice = block.core.body
         if not isinstance(notice, MembershipNotice) or notice.node not in self._blameless:
             return
@@ -349,7 +349,7 @@ class InvariantChecker:
             self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
 
     def _explain_no_cause(self, node: NodeId, rejected: Block) -> str | None:
-        """Why a rejected candidate is no cause to quarantine a node; None if it is."""
+        """Explain why a counted candidate does not justify quarantining a node; None if it does."""
         core, body = rejected.core, rejected.core.body
         where = f"for the candidate of height {core.height}"
         match body:
@@ -373,7 +373,7 @@ class InvariantChecker:
         return f"{where}, which too few honest hospitals refused: {names}"
 
     def _check_suspension(self, instance: str, block: Block, time_us: int) -> None:
-        """Judge the failed review of a blameless hospital by the scores of honest reviewers."""
+        """Check that a blameless hospital's failed data review had cause, or record a violation."""
         notice, state = block.core.body, self._chains[instance]
         reviews, members = state.reviews, state.members.nodes
         if reviews is None or not isinstance(notice, QualityNotice):
@@ -401,7 +401,7 @@ class InvariantChecker:
             self._violate(Invariant.CHAIN, reason, time_us)
 
     def _check_validity(self, block: Block, time_us: int) -> None:
-        """Check that an honest hospital voted for this, in line with its own verdict if any."""
+        """Check that an honest hospital voted for a block, and an honest verdict supports it."""
         core = block.core
         body = core.body
         judgement = None

@@ -1,4 +1,4 @@
-"""Who decided and recorded what, and whether the intact hospitals agree.
+"""Tracks what honest hospitals decided and recorded, to diagnose a violation of agreement.
 
 A hospital that depends on a liar is *befouled*: it may decide a value for which it never gets a
 certificate, and then copy the block of the others. That violates agreement, but is not a fork.
@@ -41,7 +41,7 @@ class _Slot:
 
 
 class Decisions:
-    """The values of the honest instances, in the slots that are recent or disputed."""
+    """The values that honest instances decided or recorded, in recent or disputed slots."""
 
     def __init__(self) -> None:
         self._slots: defaultdict[int, _Slot] = defaultdict(_Slot)
@@ -59,7 +59,10 @@ class Decisions:
                 del self._slots[number]
 
     def judge(self, chain: ChainState, honest: Set[str], correct: Set[str]) -> Disagreement:
-        """Judge the disputed slots by the quorum sets that a chain has for them."""
+        """Describe the disagreement: whether it is a fork, who was misled, and who is intact.
+
+        Each disputed slot is judged by the quorum sets that `chain` has for it.
+        """
         disputed = {number: slot for number, slot in self._slots.items() if slot.is_disputed}
         trusts = {members.since: members.quorum_sets for members in map(chain.trust_at, disputed)}
         # A hospital that stops has not failed in the slots that it still decided.

@@ -26,7 +26,7 @@ class Handshakes:
         """The sender and receiver of each offer and answer of the current sessions."""
 
     def send(self, sender: str, receiver: str) -> int:
-        """Return the bytes that a message gains: an offer or an answer if it is the first, or 0."""
+        """Return the handshake bytes that the first message on a link carries; later ones, 0."""
         if (sender, receiver) in self._sent:
             return 0
         self._sent.add((sender, receiver))

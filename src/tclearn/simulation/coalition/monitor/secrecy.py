@@ -32,7 +32,7 @@ from ..bootstrap import Coalition
 from ..learning.norms import Norm
 
 _SLOTS_UNTIL_MODEL_MAX: Final = 2
-"""The most slots for which a set of masked updates waits for its model."""
+"""The most slots between a collection of masked updates and the model built from it."""
 
 _SeedOwners: TypeAlias = frozenset[NodeId]
 """Identifies a seed: one hospital for its own mask, or two for their pairwise mask."""
@@ -43,7 +43,7 @@ _Trained: TypeAlias = tuple[int, NDArray[np.int64]]
 
 
 class SecrecyChecker:
-    """Watches a run whose updates are hidden; ask for `findings` when it is over."""
+    """Checks confidentiality and exact sums in a run with masked or encrypted updates."""
 
     def __init__(
         self,
@@ -116,11 +116,11 @@ class SecrecyChecker:
             self._recovery_failures.setdefault(slot, set()).add(why)
 
     def settled(self, slot: int) -> None:
-        """Note that the sum was recovered after all, or who corrupted it."""
+        """Stop reporting a slot's failed sum: it was recovered after all, or a cheat was found."""
         self._settled.add(slot)
 
     def appended(self, block: Block, time_us: int) -> None:
-        """Check a recovered sum."""
+        """Check a new block's sum: its authors for leaks, or its total against the updates."""
         self._follow(block)
         body = block.core.body
         if isinstance(body, CollectionCandidate):
@@ -140,7 +140,7 @@ class SecrecyChecker:
         }
 
     def findings(self) -> Mapping[Invariant, InvariantFinding]:
-        """The status of both invariants; secrecy only if it is claimed against insiders."""
+        """Return the status of `opening` and, if updates are masked, of `confidentiality`."""
         held = {Invariant.OPENING: "; ".join(self._report_sums())}
         if self._masks:
             held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._attackers}"

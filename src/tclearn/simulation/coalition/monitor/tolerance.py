@@ -1,4 +1,4 @@
-"""The faulty hospitals that quorum sets tolerate, and the changes that lower their number."""
+"""Computes how many faulty hospitals quorum sets tolerate, and warns when that number drops."""
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -92,12 +92,15 @@ def _bound_liars(sets: QuorumSets, *, has_fixed_sets: bool) -> _Tolerated:
 
 
 def _count_below(breaking_count: int | None, sets: QuorumSets) -> int:
-    """The tolerated hospitals if `breaking_count` break the ledger; all but one if it is None."""
+    """Return one less than the `breaking_count` that breaks the ledger, but at least 0.
+
+    If no number does, which is None, all hospitals but one are tolerated.
+    """
     return len(sets) - 1 if breaking_count is None else max(0, breaking_count - 1)
 
 
 def _shared_flat_set(sets: QuorumSets) -> QuorumSet | None:
-    """The quorum set of all members, if it is one threshold over members."""
+    """Return the members' common quorum set if it is a flat threshold; otherwise None."""
     first, *others = sets.values()
     is_flat = not first.inner_sets and sets.keys() >= set(first.validators)
     return first if is_flat and all(other == first for other in others) else None

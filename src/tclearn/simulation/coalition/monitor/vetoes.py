@@ -43,7 +43,7 @@ class VetoCounter:
         return self._count >= self._limit or self._late_count >= self._limit + LATE_SLOTS_MAX
 
     def recorded(self, row: RoundRow, byzantine: Set[str]) -> None:
-        """Take in the row of the next height."""
+        """Count a new block as a veto or a timeout, or reset the counts if it is progress."""
         if reason := self._name_veto(row, byzantine):
             self._count += 1
             self.reason = reason
