@@ -37,7 +37,7 @@ Files = Mapping[Digest, bytes]
 """Files by their SHA-256."""
 
 _tensor_digest = cache_by_identity(2)(tensor_digest)
-"""All hospitals receive the same model; the program hashes it once."""
+"""A cached `tensor_digest`, since all hospitals receive the same model."""
 
 
 def check_content(incarnation: Incarnation, block: Block, files: Files) -> None:
@@ -122,7 +122,10 @@ def check_proofs(
 def _check_total(
     rule: NormRule, candidate: ModelCandidate, commitments: Iterable[bytes], files: Files
 ) -> None:
-    """A proof bounds what is committed. The total ties the model to exactly those commitments."""
+    """Check that a candidate's total opens the sum of its updates' commitments.
+
+    A proof bounds only what is committed. This check ties the model to exactly those commitments.
+    """
     total = _read(files, candidate.total)
     check_total(rule, list(commitments), total)
     check_short_count(rule, candidate.short_count, total)

@@ -34,7 +34,7 @@ from ..wire.drafts import Draft
 from .leadership import NEEDED_LEADER, leaves_too_few_leaders
 
 MEMBERSHIP_SIZE_MAX: Final = PAYLOAD_SIZE_MAX // 4
-"""The bytes of a block about membership. The rest of its record is left to the vote."""
+"""The most bytes in a membership block, which leaves room for the signatures of its vote."""
 
 
 def check_rules(scenario: Scenario, state: ChainState, draft: Draft) -> str:
@@ -135,14 +135,14 @@ def _check_subject(notice: MembershipNotice) -> None:
 
 
 def _check_size(draft: Draft) -> None:
-    """Limit the quorum sets of a request, which the chain does not examine if it is rejected."""
+    """Limit a membership request's size, since the chain skips a rejected one's quorum sets."""
     if len(draft.payload) > MEMBERSHIP_SIZE_MAX:
         expected = f"a request of at most {MEMBERSHIP_SIZE_MAX} bytes"
         raise Violation(Code.BAD_LENGTH, expected, str(len(draft.payload)))
 
 
 def _check_scores(review: QualityNotice, state: ChainState) -> None:
-    """Keep a review with too few scores from the vote: to reject it would suspend its owner."""
+    """Refuse a vote on a review with too few scores, since a rejection suspends its owner."""
     if state.reviews is None:
         raise Violation(Code.BAD_REVIEW, "no review without a rule for reviews", "one")
     if not state.reviews.is_conclusive(review, state.members.nodes):

@@ -61,12 +61,12 @@ class UnmaskingProgress:
 
 @dataclass(slots=True)
 class Memory:
-    """The state that a slot leaves to later ones, besides ledger and pools. A crash erases it."""
+    """The in-memory state that a hospital carries between slots; a crash erases it."""
 
     training: Training | None = None
     """The newest training that is not signed yet."""
     training_count: int = 0
-    """Trainings started."""
+    """The number of trainings started, which gives each a unique timer key."""
     masked_update: MaskedContribution | None = None
     """The hospital's last masked update, for a dispute."""
     unmasking: UnmaskingProgress | None = None

@@ -38,7 +38,10 @@ class OwnDisk:
         return self._directory.models
 
     def recall_block(self, block: Block) -> Block:
-        """The block as this instance signed it before the run was interrupted, if it did."""
+        """Return the version of a block that this instance stored before an interruption, if any.
+
+        Otherwise return the block unchanged.
+        """
         return self._directory.recall_block(self._instance, block)
 
     def keep_record_list(self, record_list: RecordList) -> None:

@@ -81,7 +81,7 @@ class Suspicions(Guard):
             )
 
     def list_suspects(self, round_number: int) -> list[NodeId]:
-        """The authors to leave out of a round, the longest suspected first."""
+        """Return the authors to leave out of a round, those whose exclusion ends last first."""
         ends = {node: suspicion.until_round for node, suspicion in self._by_node.items()}
         suspects = (node for node in ends if ends[node] >= round_number)
         return sorted(suspects, key=lambda node: (-ends[node], node))
