@@ -32,7 +32,7 @@ signatures."""
 
 @dataclass(frozen=True)
 class Draft:
-    """A proposed block with its files: enough for a receiver to rebuild both of its values.
+    """A proposed block with its files, enough to rebuild its accepted and rejected versions.
 
     All receivers get the same object, so its derived values are computed once.
     """
@@ -42,7 +42,7 @@ class Draft:
     candidate: Candidate
     """The candidate, as the core's body contains it."""
     file: bytes
-    """The candidate's weights; empty when it is not a model."""
+    """The model's weights, or the file of evidence; empty for other candidates."""
     attestations: tuple[NodeSeal, ...]
     """The signatures of the candidate's authors."""
     proofs: tuple[bytes, ...] = ()

@@ -46,7 +46,7 @@ class Restarts:
         witness_keys: Mapping[NodeId, PrivateKey],
         recorded: Mapping[int, Digest],
     ) -> None:
-        """`recorded` has the nonce of each slot that an interrupted attempt has decided."""
+        """Start with `recorded`, the nonce of each slot that an interrupted run has decided."""
         self._launch = genesis.seal.launch
         self._launch_id = launch_id(genesis)
         self._witness_keys = witness_keys
@@ -64,7 +64,7 @@ class Restarts:
         return self._nonces.get(count)
 
     def build_restart(self, slot: int, members: Membership) -> Restart | None:
-        """The entry for the seal of a slot that these members decide."""
+        """Return a slot's nonce for its seal; a new nonce comes with the members' signatures."""
         nonce = self.nonce_of(slot)
         if nonce is None:
             return None
@@ -88,7 +88,7 @@ def without_restart(block: Block) -> Block:
 
 
 def as_sent(payload: bytes, files: tuple[bytes, ...]) -> tuple[bytes, tuple[bytes, ...]]:
-    """A block's payload and its files as they count on the wire."""
+    """Strip the restart nonces from a block and its evidence, as traffic does not count them."""
     with suppress(Violation):  # a liar may send any bytes
         block, _ = decode_block(payload)
         if block.seal.restart is not None:
@@ -106,7 +106,7 @@ def count_sent_bytes(sent: tuple[bytes, tuple[bytes, ...]]) -> int:
 
 @lru_cache(maxsize=4)  # a proposal goes to every hospital
 def evidence_as_sent(file: bytes) -> bytes:
-    """A file of evidence as it counts on the wire."""
+    """Strip the restart nonces from a file of evidence, as traffic does not count them."""
     try:
         return encode_evidence(_without_nonces(decode_evidence(file)))
     except EncodingError, Violation:
