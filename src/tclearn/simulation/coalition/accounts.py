@@ -16,9 +16,9 @@ from tclearn.crypto.keys.identity import NodeId
 from ..adversaries.fault_log import FaultAccount
 
 BLOCKED: Final = "stalled: Byzantine hospitals reject every proposal"
-"""The reason that a run gives for stopping if its last proposal was rejected."""
+"""The stop reason of a run that stalled, and whose last proposal was rejected."""
 SPLIT: Final = "stalled: the verdicts on every proposal are split"
-"""The reason that a run gives for stopping if its last proposal was not decided."""
+"""The stop reason of a run that stalled, and whose last proposal was not decided."""
 LATE: Final = "stalled: every proposal or its verdicts come too late"
 """The reason that a run gives for stopping if its timeouts let no proposal through."""
 LEADERLESS: Final = "stalled: no leader proposes the end"
@@ -115,7 +115,7 @@ class ReceivedUpdates:
     """The hospitals whose updates a leader expected, and had, when it stopped waiting."""
 
     awaited: frozenset[NodeId]
-    """The hospitals whose turn it was."""
+    """The hospitals that were due to send an update in this slot."""
     arrived: frozenset[NodeId]
     """The hospitals whose update had arrived, valid or not."""
     valid: frozenset[NodeId]
@@ -143,7 +143,7 @@ class LossAccount:
     slots: int
     """The number of lost slots, including those that end no round."""
     hospitals: tuple[str, ...]
-    """The hospitals that the cause concerned in those rounds or, without any, in those slots."""
+    """The hospitals involved in the lost rounds or, if no round was lost, in the lost slots."""
     detail: str
     """The most common `SlotLoss.detail` of these slots."""
 
@@ -207,7 +207,7 @@ class CapturedCommittee:
     """A voting committee in which faulty hospitals had enough seats to break the run."""
 
     kind: CaptureKind
-    """Whether they halted the ledger, forked it, or accepted a model as a whole quorum."""
+    """Whether the faulty voters halted the ledger, forked it, or accepted a model by themselves."""
     height: int
     """The height of the block that the committee was to decide."""
     voters: tuple[str, ...]
@@ -227,9 +227,9 @@ class Accounts:
     faults: tuple[FaultAccount, ...]
     """One account for each fault in the run's ``scenario.yaml``, in the same order."""
     proposal_timeout_us: int
-    """The wait for a candidate that was in force."""
+    """The timeout for a candidate that the run used."""
     vote_timeout_us: int
-    """The wait for verdicts that was in force."""
+    """The timeout for verdicts that the run used."""
 
 
 def describe_short_sum(needed_count: int, author_count: int, withheld_count: int) -> str:

@@ -24,7 +24,7 @@ from .hospital.hospital import Hospital
 from .wire.messages import MissedAnswer
 
 _TWIN_LAG_US: Final = 1_000
-"""How much later the twins start, so that both instances of a leader propose different blocks."""
+"""The twins' delay in starting, so that a leader and its twin propose different blocks."""
 
 
 class CommitteeSplit:
@@ -50,7 +50,10 @@ class CommitteeSplit:
             self._hosts[twin].processor.crash()
 
     def follow(self, instance: str) -> None:
-        """Take note of an instance's last block, before the instance opens the next slot."""
+        """Copy an instance's new blocks to its dormant twin, and attack if the next slot can fork.
+
+        Call this before the instance opens that slot.
+        """
         if (twin := twin_of(instance)) in self.dormant and (answer := self._read(instance, twin)):
             self._hospitals[twin].handle(instance, answer)  # its effects are not carried out
         state = self._hospitals[instance].replica.state
@@ -66,7 +69,7 @@ class CommitteeSplit:
             self._strike(instance, state, victims, sorted(map(twin_of, seated)))
 
     def _read(self, holder: str, receiver: str) -> MissedAnswer | None:
-        """The blocks of one instance that another lacks; None if there are none."""
+        """Return the blocks that `holder` has and `receiver` lacks; None if there are none."""
         hospital = self._hospitals[receiver]
         slot = hospital.replica.state.height + 1
         request = SyncRequest(hospital.node, slot, everything=True, wants_statements=False)

@@ -40,7 +40,10 @@ SIGNATURE_KEYS = {
 }
 """By algorithm, the keys of a profile for making and for verifying one signature."""
 INCLUDED_OPERATIONS = 10**6
-"""The operations per sample that `train_ns` and `validate_ns` include: overhead dominates them."""
+"""The operations per sample that `train_ns` and `validate_ns` already cover.
+
+Up to this number, overhead dominates the time.
+"""
 NANOSECONDS_MAX = 10**12
 """The largest cost: about a quarter of an hour."""
 
@@ -86,15 +89,14 @@ class CostProfile:
     check_content_ciphertext_ns: int
     """Verifying that ciphertexts hold the proven update, per ciphertext."""
     gflop_ns: int = 0
-    """The time for 10^9 operations beyond `INCLUDED_OPERATIONS`; with 0, all models take as
-    long."""
+    """The time per 10^9 operations beyond `INCLUDED_OPERATIONS`; with 0, model size is ignored."""
 
     def extra_ns(self, operation_count: int) -> int:
         """The time that a model with this many operations adds to each sample."""
         return self.gflop_ns * max(0, operation_count - INCLUDED_OPERATIONS) // 10**9
 
     def for_model(self, *, forward: int, training: int) -> "CostProfile":
-        """The profile of a model with these operations per sample."""
+        """Return this profile with the extra time of a model's forward and training operations."""
         return replace(
             self,
             train_ns=self.train_ns + self.extra_ns(training),

@@ -65,7 +65,7 @@ class HeldOutScores:
 
     @property
     def triggered(self) -> int | None:
-        """The success of the best trigger; None without a backdoor."""
+        """The success rate of the most effective backdoor trigger; None without a backdoor."""
         return max(self.triggers.values(), default=None)
 
     def describe_failures(self) -> list[str]:

@@ -29,15 +29,14 @@ class HeldOutModel:
     tallies: Tallies
     """The per-row values from which the run's `quality_score` is computed."""
     triggers: dict[Target, int] = field(default_factory=dict)
-    """For each backdoor trigger of the run's attackers, how often it makes the model predict the
-    attacker's class, in millionths."""
+    """For each backdoor trigger, the rate in millionths at which it yields the attacker's class."""
     triggers_at_cut_off: dict[Target, int] = field(default_factory=dict)
     """The rates of `triggers` when the model classifies by its risk cut-off; empty if it has no
     cut-off."""
 
 
 def quality_score(plan: TrainingPlan) -> Score:
-    """The score that tells a good model from a bad one.
+    """Return the metric that is used to judge whether a model is useful.
 
     For classes it is the balanced accuracy, unless `validation.report` asks for the AUROC: a useful
     model of a rare class may be less accurate than a constant.

@@ -55,7 +55,7 @@ class RoundRow:
     member_count: int = 0
     """The number of members that could vote on the block."""
     outranked: tuple[str, ...] = ()
-    """The authors whose updates selection left out."""
+    """The authors whose updates were ranked too low to be selected."""
     round_count: int = 0
     """The number of rounds ended up to this block. Keys, collections and notices end none."""
     ends_round: bool = False
@@ -65,7 +65,7 @@ class RoundRow:
     late: tuple[str, ...] = ()
     """The hospitals whose update did not come in time."""
     needed_scores: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
-    """For each reason of rejection, the threshold of each rejecter whose signed score missed it."""
+    """By reason of rejection, the thresholds of the rejecters whose signed scores were too low."""
     model_height: int = 0
     """The height of the model in force after this block; 0 for the first model."""
     weights: Mapping[NodeId, float] = field(default_factory=dict)
@@ -201,7 +201,7 @@ class Outcome:
     instances: tuple[InstanceRow, ...]
     """One row per instance, in the order of their names."""
     stages: tuple[StageRow, ...]
-    """One row per instance and stage that cost it anything."""
+    """One row for each stage in which an instance spent time or sent bytes."""
     traffic: Mapping[tuple[str, str], Traffic]
     """The traffic by sender and receiver."""
     accused: Mapping[str, int]
@@ -258,7 +258,7 @@ class Outcome:
 
     @property
     def costs(self) -> tuple[InstanceRow, ...]:
-        """One row for each instance that may have computed or sent anything."""
+        """The rows of `instances` and `unadmitted`: all that may have computed or sent anything."""
         return *self.instances, *self.unadmitted
 
     @property
