@@ -87,7 +87,7 @@ def _read_start(run: RunResult) -> ChainState | None:
 def _count_absences(
     run: RunResult, start: ChainState | None, groups: Mapping[NodeId, str], halting: Value
 ) -> Value:
-    """Return the fewest groups whose absence stops training; `halting` many halt the ledger."""
+    """Return the fewest groups whose absence stops training; `halting` groups halt the ledger."""
     if start is None:
         return None
     if not isinstance(halting, int):

@@ -105,7 +105,7 @@ class RunMeasurements:
     traffic: TrafficTotals | None
     """The bytes sent; None if the run wrote no tables."""
     tolerated_count: int | None
-    """The number of arbitrary hospitals that may be faulty; None if undecided in time."""
+    """How many hospitals may be faulty, whichever they are; None if the analysis hit its limit."""
     one_third_bound: int
     """The one-third bound, (n - 1) // 3: the most faults that are tolerable without synchrony."""
     invariants: Mapping[str, Status]

@@ -49,7 +49,7 @@ def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
 
 
 def measure_security(run: RunResult) -> dict[str, int | None]:
-    """The six measures of a run by name, in millionths; empty if its ledger cannot be read."""
+    """Return a run's six security scores by name, in millionths; empty for an unreadable ledger."""
     return _score_in_millionths(_measure_if_readable(run))
 
 

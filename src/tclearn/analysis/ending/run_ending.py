@@ -1,4 +1,4 @@
-"""Decides how a run ended: the status of its ledger, its rounds, its poison and its convictions."""
+"""Determines a run's outcome: ledger status, round counts, poisoned updates and convictions."""
 
 from dataclasses import dataclass
 from enum import StrEnum

@@ -27,7 +27,7 @@ from .system import make_system
 _SPLITS_MAX: Final = 5
 """The maximum number of ways tried in which an equivocating leader divides the honest hospitals."""
 _BUILT_IN_RUNS: Final = 100
-"""Runs of the livelock search for a built-in protocol, for four hospitals."""
+"""The number of livelock search runs for a built-in protocol with four hospitals."""
 ONLY_ONCE_SILENT: Final = (
     "this protocol promises a decision only once attackers fall silent; "
     "one that goes on may delay it without limit"
@@ -48,7 +48,7 @@ class HaltSearch:
     case: str | None = None
     """The id of the run that violated a property, for `tclearn explore --termination --case`."""
     note: str = ""
-    """What the protocol does not promise, or what else limits a search that found no halt."""
+    """A caveat, such as a guarantee that the protocol lacks, for a search that found no halt."""
 
 
 def find_halt(

@@ -151,7 +151,11 @@ def verify_card(path: Path, ledger: Path) -> Card:
 def _compare_with_block(
     path: Path, file: bytes, predicate: Mapping[str, Any], ledger: Path, chain: ChainState
 ) -> str | None:
-    """Return the `doubt` of a card; raise a `CardError` if its block contradicts it."""
+    """Compare an exported model with the block that its card names.
+
+    Return None if they match, or else why they could not be compared. Raise a `CardError` if the
+    block contradicts the card.
+    """
     height = predicate["height"]
     state = read_trusted_state(ledger, chain, height)
     if state is None:
@@ -196,7 +200,7 @@ def _compare_with_block(
 
 
 def _is_completion(file: bytes, weights: bytes, frozen: Digest | None) -> bool:
-    """Whether a file has these weights, and beyond them at most the committed frozen tensors."""
+    """Whether `file` holds exactly `weights`, plus at most the frozen tensors in the genesis."""
     tensors = {entry.name: entry for entry in read_tensors(file)}
     others = [entry.name for entry in read_tensors(weights) if tensors.pop(entry.name, 0) != entry]
     if not all(map(is_log_variance, others)):

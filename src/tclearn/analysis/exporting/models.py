@@ -27,7 +27,7 @@ _KNOWN_NOISE: Final = "this model has no privacy guarantee, because its noise fo
 
 @dataclass(frozen=True, slots=True)
 class ExportPlan:
-    """A recorded model that may be exported, and where to."""
+    """What to export, and to which file, after all checks have passed."""
 
     run: Path
     scenario: Scenario
@@ -43,7 +43,7 @@ class ExportPlan:
 
 @dataclass(frozen=True, slots=True)
 class Export:
-    """A model in the form in which it leaves a run."""
+    """An exported model: the contents of its files, and what to tell the user about it."""
 
     files: dict[Path, bytes]
     """The weights, the same model in other formats, and their card."""
@@ -54,9 +54,9 @@ class Export:
     sha256: str
     """The digest of the file."""
     preprocessing: Mapping[str, Any] | None
-    """Columns, classes and scaling; None if the run has neither them nor its data."""
+    """The model's columns, classes and scaling; None if the run lacks both these and its data."""
     frozen_caveat: str | None = None
-    """What a newly constructed module needs besides the file, if anything."""
+    """A caveat about what a newly constructed module needs besides this file; None if nothing."""
     cut_off: Mapping[str, Any] | None = None
     """The cut-off between two classes, chosen on the shared validation set G; None if there is none
     or it is unknown."""
@@ -132,13 +132,16 @@ def add_card(
 
 
 def _has_known_noise(scenario: Scenario, end: ChainState) -> bool:
-    """Whether anybody can draw the noise that protects a user's data; built-in data are public."""
+    """Whether the privacy noise on a user's data can be recomputed from the public seed.
+
+    Built-in data are public, so this is False for them.
+    """
     is_private = scenario.privacy is not None and bool(scenario.data.files)
     return is_private and end.genesis.keys == KEYS_FROM_SEED
 
 
 def warn_of_model(source: RecordedModel, scenario: Scenario, end: ChainState) -> Iterator[str]:
-    """Yield the reasons not to hand a model on."""
+    """Yield warnings against distributing a model: predictable privacy noise, or a rollback."""
     if _has_known_noise(scenario, end):
         yield _KNOWN_NOISE
     if source.withdrawn_at is not None:

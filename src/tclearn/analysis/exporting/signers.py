@@ -33,7 +33,10 @@ def list_keys(chain: ChainState) -> Mapping[NodeId, tuple[PublicKey, ...]]:
 
 
 def is_key_lost(chain: ChainState, node: NodeId, key: PublicKey) -> bool:
-    """Whether a member has reported a key as lost, or a later one: a thief may rotate a key."""
+    """Whether a member has reported this key, or a later one of its keys, as lost.
+
+    A later key counts because a thief may have rotated the key.
+    """
     was_held = False
     for membership in chain.memberships:
         if was_held and membership.key_lost_by == node:
@@ -43,7 +46,10 @@ def is_key_lost(chain: ChainState, node: NodeId, key: PublicKey) -> bool:
 
 
 def choose_signer(reference: Reference, scenario: Scenario) -> Signer:
-    """Choose a member that is not excluded; if possible, one whose key the genesis alone proves."""
+    """Choose the member that signs an export.
+
+    It prefers a member that is not excluded, and then one that still has its key from the genesis.
+    """
     end = read_end(reference)
     founders = end.memberships[0].nodes
 

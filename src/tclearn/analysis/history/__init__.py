@@ -1,4 +1,4 @@
-"""The history of one slot: who signed, received and decided what, in order.
+"""Reconstructs one slot for a sequence diagram: who signed, received and decided what.
 
 A *lane* is one hospital or twin, as a column of a sequence diagram. A *trial* is a consensus-only
 run, without training or ledger.

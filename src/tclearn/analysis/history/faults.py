@@ -1,4 +1,4 @@
-"""The faults of a scenario in a slot's history: faulty lanes, and who cannot hear whom.
+"""Shows a scenario's faults in the sequence diagram of a slot: faulty hospitals and outages.
 
 Partitions and firewalls become steps of the sequence diagram. Together with crashes, dead links and
 lost keys, they also explain why a hospital still waits for a quorum.
@@ -52,7 +52,7 @@ class Circumstances:
     """The hospitals that lack their key, each with the round in which it was lost."""
 
     def find_absences(self, time_us: int, lane: str) -> dict[str, str]:
-        """The instances that a lane cannot hear at a moment, each with the cause."""
+        """Return the instances that `lane` cannot hear from at a time, each with the cause."""
         timeline, moment = FaultTimeline(self.faults), Span(self.round_number, time_us, time_us)
         causes = dict(self._list_behind_dead_links(time_us, lane))
         for wall in timeline.find_during(Firewall, moment):
@@ -111,7 +111,10 @@ def record_healing(recorder: Recorder) -> None:
 def record_disturbances(
     recorder: Recorder, faults: Sequence[Fault], round_number: int, start_us: int, end_us: int
 ) -> None:
-    """Record the expanded faults that cut the network between a slot's first and last step."""
+    """Add a diagram step for each partition or firewall that is active during a slot.
+
+    `faults` must be expanded. `start_us` and `end_us` are the times of the first and last step.
+    """
     timeline = FaultTimeline(faults)
     span = Span(round_number, start_us, end_us)
     recorder.now_us = start_us - 1  # before the slot's first step

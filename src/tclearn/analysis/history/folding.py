@@ -19,7 +19,7 @@ class TraceLine(NamedTuple):
 
 
 def find_repeats(rounds: Sequence[Sequence[TraceLine]], lanes: Iterable[str]) -> Iterator[range]:
-    """Yield each run of rounds in which no action is new, apart from hospitals and numbers.
+    """Yield each range of rounds whose actions repeat earlier ones, apart from names and numbers.
 
     Receiving a message does not count as an action. The last round, and any round with a decision,
     is never part of a run.

@@ -1,4 +1,4 @@
-"""Explains a hospital's steps and waits by its own quorum set, under SCP and PBFT.
+"""Explains why a hospital took a step or still waits, from its quorum set (SCP and PBFT).
 
 A reason is given only if the statements that the hospital has received bear it out.
 """
@@ -46,9 +46,9 @@ class Wait:
     None if the waiting hospital's own quorum set is not satisfied by those that it hears.
     """
     missing: tuple[tuple[NodeId, str], ...] = ()
-    """The hospitals with which it would have a quorum, each with why it is not heard."""
+    """The hospitals that the waiting one lacks for a quorum, each with why it is not heard."""
     lacks_late_votes: bool = False
-    """Whether it could reach a quorum, but others have left the slot without the votes it needs."""
+    """Whether a quorum is reachable, but peers left the slot without the votes needed here."""
 
 
 def explain_step(
@@ -171,7 +171,10 @@ def _find_quorum(nodes: Set[NodeId], heard: Heard, quorum_sets: QuorumSets) -> f
 def _follow_needs(
     hospital: NodeId, quorum: Set[NodeId], quorum_sets: QuorumSets, among: Set[NodeId]
 ) -> list[NodeId]:
-    """List a hospital and, transitively, the nodes in `among` that it needs beyond `quorum`."""
+    """List a hospital and, transitively, the nodes that its quorum set still needs.
+
+    Only nodes that are in `among` and outside `quorum` are followed. The nearest come first.
+    """
     needed = [hospital]
     unseen = set(among & quorum_sets.keys()) - {hospital}
     for node in needed:  # breadth first: the list grows

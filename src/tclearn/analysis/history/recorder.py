@@ -30,7 +30,7 @@ from .wording import (
 )
 
 Absences = Callable[[str], Mapping[str, str]]
-"""Gives the lanes that a lane cannot hear, each with the cause."""
+"""Maps a lane (a hospital or twin) to the lanes that it cannot hear, each with the cause."""
 
 _VERDICTS: Final = {True: StepKind.ACCEPT, False: StepKind.REJECT}
 
@@ -54,7 +54,7 @@ class Recorder:
         self.now_us: int | None = None
         """The time of the next steps; the caller advances it."""
         self.decided: dict[str, str] = {}
-        """By lane, the letter of its decision."""
+        """By lane (a hospital or twin), the letter that names the value that it decided."""
         self._lanes = tuple(lanes)
         self._faulty = faulty
         self._steps: list[Step] = []
@@ -87,7 +87,7 @@ class Recorder:
         *,
         reason: str = "",
     ) -> int:
-        """Add a step of a lane, and return its number."""
+        """Add a step to the diagram's column for a hospital or twin, and return its number."""
         if kind is StepKind.CRASH:
             self._down.add(lane)
         elif kind is StepKind.RECOVER:
@@ -112,12 +112,12 @@ class Recorder:
         return step.number
 
     def change_network(self, label: str, words: str, sides: Iterable[Iterable[str]] = ()) -> None:
-        """Add a step of the network; without `sides` it is connected afterwards."""
+        """Add a step that partitions the network into `sides`; without any, it reconnects it."""
         self.act("", StepKind.NETWORK, label, words)
         self._steps[-1] = replace(self._steps[-1], sides=tuple(map(tuple, sides)))
 
     def sign(self, lane: str, statement: Statement) -> Receipt:
-        """Add the step that sends a statement, unless it exists, and return its receipt."""
+        """Add the step in which `lane` sends a statement, once; return what receivers get."""
         if (known := self._origins.get((lane, statement))) is not None:
             return known
         phase, value = label_statement(statement, self.name)
@@ -152,7 +152,10 @@ class Recorder:
         statement: Statement,
         forwarded: Iterable[tuple[str, Statement]] = (),
     ) -> None:
-        """Deliver a statement. If no node has signed it, it is a lie that the sender signs now."""
+        """Record that `lane` receives a statement from `sender`, with any forwarded ones.
+
+        If no step of the sender has signed the statement, it is a lie, and that step is added now.
+        """
         receipt = self.sign(sender, statement)
         carried = tuple(forwarded)
         for signer, signed_statement in carried:
@@ -180,7 +183,7 @@ class Recorder:
         return (lane, statement) in self._origins
 
     def acknowledge(self, absences: Absences | None = None) -> dict[str, Wait]:
-        """Add a step for each undecided lane that waits; return the waits that have a reason.
+        """Add a "waits" step for undecided hospitals, and return the waits that can be explained.
 
         A lane gets the step if it has unanswered messages, or if `absences` leave it no quorum.
         """
@@ -220,7 +223,7 @@ class Recorder:
         notes: Iterable[str] = (),
         absences: Absences | None = None,
     ) -> History:
-        """The history in the order of time, with repeats folded from the step `fold_from` on."""
+        """Return the history in time order, collapsing repeated rounds from step `fold_from` on."""
         self.now_us = max((step.time_us or 0 for step in self._steps), default=0) or self.now_us
         waits = self.acknowledge(absences)
         steps = sorted(self._steps, key=lambda step: step.time_us or 0)
@@ -273,7 +276,10 @@ class Recorder:
         return explain_wait(_node_of(lane), present, heard, claimed, absent)
 
     def _lacks_late_votes(self, lane: str, absent: Mapping[str, str]) -> bool:
-        """Whether a lane refuses an honest peer's block, although it could reach a quorum."""
+        """Whether a hospital refused an honest peer's block for lack of the votes that it needs.
+
+        This holds only if it could reach a quorum, and the protocol can leave a hospital behind.
+        """
         reachable = set(self._lanes).difference(absent, self._faulty) | {lane}
         holders = reachable & (self.decided.keys() | self.caught_up)
         if holders.isdisjoint(self._refused[lane]):
@@ -296,7 +302,7 @@ def _node_of(lane: str) -> NodeId:
 
 
 def _fold(steps: Sequence[Step], lanes: Sequence[str]) -> list[Step]:
-    """The steps without repeated rounds; a round ends before a lane's second timeout."""
+    """Replace repeated rounds by one placeholder; a round ends before a lane's second timeout."""
     rounds: list[list[Step]] = [[]]
     expired: set[str] = set()
     for step in steps:

@@ -44,7 +44,7 @@ class Rule:
     cause: str
     """What the quorum or blocking set has done, such as "has prepared it"."""
     counts: _Test
-    """Whether a statement makes its signer one of that set."""
+    """Tests whether a statement puts its signer into the quorum or blocking set."""
     is_blocking: bool = False
     """Whether a blocking set suffices; otherwise the rule needs a quorum."""
 
@@ -99,7 +99,7 @@ def list_deciding_rules(value: Digest, known: Iterable[Statement], name: Namer) 
 def _list_ballot_rules(
     new: Prepare | Confirm, old: Prepare | Confirm | None, name: Namer
 ) -> Iterator[Rule]:
-    """The rules for the furthest advance in a statement, which may make several at once."""
+    """Yield the rules that explain the most advanced change between two SCP ballot statements."""
     value, counter = new.ballot.value, new.ballot.counter
     high = Ballot(new.high_counter, value)
     is_high_new = old is None or type(old) is not type(new) or old.high_counter != high.counter

@@ -1,4 +1,4 @@
-"""The slots of a stored run as histories, and why its hospitals still wait at the end."""
+"""Builds the history of each slot of a stored run, and explains why the run halted."""
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -59,7 +59,7 @@ class RunSlots:
         return read_history(self._lines, slot, now, self._scenario.protocol.name, quorum_sets)
 
     def explain_deadlock(self, slot: int, waits: Mapping[str, Wait], time_us: int) -> Iterator[str]:
-        """Say if only outages that were to end with a round keep a slot from being decided."""
+        """Yield advice if an outage is set to end after a round that it keeps from finishing."""
         now, sets = self._find_circumstances(slot), self._find_quorum_sets(slot)
         ending = [
             fault for fault in now.faults if fault.rounds.last and fault.active(now.round_number)
@@ -112,7 +112,7 @@ def find_broken_routes(scenario: Scenario) -> BrokenRoutes | None:
 
 
 def find_last_waits(run: RunResult) -> tuple[dict[int, Mapping[str, Wait]], list[str]]:
-    """The waits in each slot that an honest hospital has left open, the last slot first.
+    """Return why hospitals still wait in each slot that an honest one left open, latest first.
 
     The second result names the outages that cannot end. Both are empty without a readable trace.
     """
@@ -129,7 +129,7 @@ def find_last_waits(run: RunResult) -> tuple[dict[int, Mapping[str, Wait]], list
 
 
 def explain_halt(run: RunResult) -> tuple[str, ...]:
-    """Explain the last waits of a run in sentences, as far as quorum sets do."""
+    """Return sentences that say which quorums the hospitals of a halted run are waiting for."""
     sentences: list[str] = []
     waits_by_slot, outages = find_last_waits(run)
     for slot, waits in waits_by_slot.items():

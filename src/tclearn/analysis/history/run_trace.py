@@ -148,7 +148,11 @@ def _list_limits(faults: Sequence[Fault]) -> Iterator[str]:
 def _select_outages(
     outages: Iterable[Line], own: Iterable[Line], slot: int, start_us: int
 ) -> Iterator[Line]:
-    """The outages of each instance from the slot's start until it has the slot's block."""
+    """Yield each instance's crashes, restarts and catch-up during a slot.
+
+    For each instance, the slot lasts until it has the slot's block. One that crashed earlier and
+    has not restarted gets a "down" line.
+    """
     blocks = {line["at"]: line for line in own if line["event"] == "append"}
     down: dict[str, Line] = {}
     later: list[Line] = []
@@ -172,7 +176,7 @@ def _select_outages(
 
 
 class _Reader:
-    """Turns the lines of one slot into steps."""
+    """Turns the trace lines of one slot into the steps of a sequence diagram."""
 
     def __init__(self, recorder: Recorder, altering: frozenset[str]) -> None:
         self.end_us = 0
@@ -269,4 +273,4 @@ _NOTES: Final[Mapping[str, tuple[StepKind, str, str, str]]] = {
     "read-only": (StepKind.NOTE, "read-only", "reaches no quorum, and becomes read-only", ""),
     "read-write": (StepKind.NOTE, "read-write", "reaches a quorum again", ""),
 }
-"""By event, the kind, label, words and detail of its step; the fields are those of the line."""
+"""For each trace event, its step's kind, label, words and detail; the line fills the templates."""

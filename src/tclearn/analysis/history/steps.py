@@ -1,4 +1,4 @@
-"""The history of one slot, as a value."""
+"""The data types of a sequence diagram: the steps of one slot, and their messages."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -29,9 +29,9 @@ class StepKind(StrEnum):
     NOTE = "note"
     """Anything else at one hospital."""
     NETWORK = "network"
-    """A partition begins or ends; it belongs to no lane."""
+    """A network partition begins or ends; the step belongs to no hospital."""
     FOLD = "fold"
-    """Stands for omitted steps; it belongs to no lane."""
+    """A placeholder for omitted steps; it belongs to no hospital."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,16 +60,16 @@ class Step:
     detail: str = ""
     """What a diagram shows below the label."""
     words: str
-    """The action in full, as the predicate of a sentence about the lane."""
+    """The action in full, as the predicate of a sentence about the hospital that acts."""
     reason: str = ""
     """Why the hospital acts or waits, in terms of its quorum set; empty if that is not the
     reason."""
     value: str = ""
-    """The letter of the value that the step supports."""
+    """The letter (A, B, ...) that names the consensus value that the step supports."""
     time_us: int | None = None
     """The simulated time; None in an explored schedule, which has no clock."""
     received: tuple[Receipt, ...] = ()
-    """What has arrived since the lane's previous step."""
+    """The messages that have arrived since this hospital's previous step."""
     sides: tuple[tuple[str, ...], ...] = ()
     """The groups of the partition that begins."""
 
@@ -90,15 +90,15 @@ class History:
     notes: tuple[str, ...] = ()
     """Caveats about the source of this history, to be shown with it."""
     waits: Mapping[str, Wait] = field(default_factory=dict)
-    """The honest lanes that lack a quorum at the end, each with the reason."""
+    """The honest hospitals that lack a quorum at the end, each with the reason."""
     down: frozenset[str] = frozenset()
-    """The lanes that are down at the end."""
+    """The hospitals and twins that have crashed, and not restarted, at the end."""
     has_ballots: bool = False
     """Whether any lane signed an SCP ballot, so that a report should explain the notation."""
 
     @property
     def decisions(self) -> dict[str, list[str]]:
-        """By value, the honest lanes that decided it."""
+        """The honest hospitals that decided each value, by the value's letter."""
         lanes: dict[str, list[str]] = {}
         for step in self.steps:
             if step.kind is StepKind.DECIDE and step.lane not in self.faulty:

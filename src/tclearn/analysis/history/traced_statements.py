@@ -65,7 +65,10 @@ def _build(kind: str, slot: int, body: tuple[Any, ...]) -> Statement:
 
 
 def _parse(text: str) -> tuple[Any, ...]:
-    """Nested tuples of digests, integers and words; brackets in a user's words may not match."""
+    """Parse a trace's bracketed text into nested tuples of digests, integers and words.
+
+    Unmatched brackets are tolerated, because a custom protocol's words may contain them.
+    """
     stack: list[list[Any]] = [[]]
     for word in _WORD.findall(text[1:-1]):
         if word == "[":

@@ -27,7 +27,7 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import Digest
 
 Namer = Callable[[Digest], str]
-"""Gives the letter of a value."""
+"""Maps a consensus value's digest to the letter (A, B, ...) that names it."""
 
 
 class ValueLetters:
@@ -101,7 +101,7 @@ _KIND_WORDS: Mapping[type[Statement], str] = {
 
 
 def describe_forwarded(signed: Iterable[tuple[str, Statement]], name: Namer) -> tuple[str, ...]:
-    """Each of the statements that travel with another, once, with all who signed it."""
+    """Describe the statements forwarded with a message, each once and with all its signers."""
     signers: dict[str, dict[str, None]] = {}
     for node, statement in signed:
         signers.setdefault(describe_statement(statement, name), {})[node] = None

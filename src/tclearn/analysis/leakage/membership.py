@@ -32,13 +32,13 @@ RECORDS_MAX: Final = 2000
 sets a random sample is taken, because each record costs a gradient in each round."""
 
 _Evidence: TypeAlias = tuple[NodeId, tuple[Change, ...]]
-"""A hospital, and the changes in which an observer looks for its patients."""
+"""A hospital, and the recovered model changes in which an observer looks for its patients."""
 _Scores: TypeAlias = Sequence[torch.Tensor]
 """An attack's scores for a hospital's training records and for its untrained ones, float64[n]."""
 
 
 class MembershipAttack:
-    """Attacks for all observers of a run at once, because they need the same gradients."""
+    """Runs membership inference for all observers at once, since they need the same gradients."""
 
     def __init__(self, inputs: RunInputs) -> None:
         """Choose the records to score, and start without any observer."""
@@ -58,7 +58,7 @@ class MembershipAttack:
             if len(members) and len(others)
         }
         self._changes: dict[tuple[frozenset[NodeId], bytes | None, bytes], Change] = {}
-        """One copy of each change, which many observers may know."""
+        """The distinct recovered model changes; many observers may share one."""
         self._observers: list[list[_Evidence]] = []
 
     def add_observer(self, knowledge: Knowledge) -> None:
@@ -78,7 +78,11 @@ class MembershipAttack:
         self._observers.append(evidence)
 
     def run(self, progress: Progress) -> list[Membership | None]:
-        """Return each observer's result; None if it has no change, or nothing can be compared."""
+        """Run the attacks, and return each observer's result.
+
+        A result is None if the observer recovered no change of the model, or nothing can be
+        compared.
+        """
         distinct = list(dict.fromkeys(item for evidence in self._observers for item in evidence))
         attacks = [self._score_by_gradients(distinct, progress)]
         if layer := find_input_layer(self._spec):
@@ -101,7 +105,10 @@ class MembershipAttack:
     def _score_by_gradients(
         self, evidence: Sequence[_Evidence], progress: Progress
     ) -> Mapping[_Evidence, _Scores]:
-        """Add up each record's cosines with the changes, one base model at a time."""
+        """Score each record by summing its gradient's cosine similarity with the model changes.
+
+        The changes are processed one base model at a time.
+        """
         scores = {
             (node, changes): [torch.zeros(len(samples)).double() for samples in self._sets[node]]
             for node, changes in evidence
@@ -127,7 +134,10 @@ class MembershipAttack:
     def _label(
         self, evidence: Sequence[_Evidence], attacks: Sequence[Mapping[_Evidence, _Scores]]
     ) -> Iterator[tuple[ScoredRecords, ScoredRecords]]:
-        """Yield each hospital's members and others, as scored by the attacks that apply."""
+        """Yield each hospital's training and non-training records, with their attack scores.
+
+        Attacks that scored no training record are left out.
+        """
         # An attack that scores nobody would report 0.5, as if it had tried and failed.
         working = [scores for scores in attacks if any(scores[item][0].any() for item in evidence)]
         for node, changes in evidence if working else ():

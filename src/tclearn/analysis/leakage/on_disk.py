@@ -54,7 +54,7 @@ def _with_updates(draft: Draft, files: BlobStore) -> Draft:
 
 
 def read_scores(replica: Path) -> Iterator[Content]:
-    """Yield a replica's verdicts, and the cores with sheets. Neither is ever encrypted."""
+    """Yield a replica's verdicts, and its blocks' cores with score sheets; both are unencrypted."""
     for step in walk_sound(replica):
         core = step.block.core
         if isinstance(core.body, ModelCandidate) and core.body.sheets:

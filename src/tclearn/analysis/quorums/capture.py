@@ -1,4 +1,4 @@
-"""Describes the chances that attackers capture a committee, as a table and in sentences."""
+"""Formats the probability that attackers win enough seats to control a drawn committee."""
 
 from typing import Final
 
@@ -7,11 +7,11 @@ from tclearn.formatting.humanize import percent_of_one, plural
 from tclearn.formatting.parts import Table
 
 _SHARES: Final = (5, 10, 15, 20, 25, 33, 50)
-"""The shares of attackers that the table lists, in percent; JSON has every number."""
+"""The shares of attackers that the table lists, in percent; the JSON output has all counts."""
 
 
 def format_run_chance(chance: Chance) -> str:
-    """Format the chance of a run, which is certain only if that of a block is."""
+    """Format the probability of a capture during a run; 100 % only if certain for one block."""
     return _format_chance(chance.run if chance.block == 1 else min(chance.run, 0.9999))
 
 
@@ -25,7 +25,10 @@ def _format_chance(chance: float) -> str:
 
 
 def tabulate_capture(risks: CaptureRisks) -> Table:
-    """The chances for the fewest attackers that can capture a committee, and for some shares."""
+    """Tabulate the probability that a committee is captured, for selected numbers of attackers.
+
+    The rows are those around the fewest attackers that can capture one, and those of `_SHARES`.
+    """
     lottery = risks.lottery
     fewest = min(lottery.halting, lottery.forking)
     counts = {fewest - 1, fewest, fewest + 1, *(lottery.hospitals * s // 100 for s in _SHARES)}

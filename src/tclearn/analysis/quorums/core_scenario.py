@@ -79,7 +79,7 @@ def core_scenario(report: QuorumAnalysis) -> str:
 
 
 def _group_by_value(values: Mapping[str, str]) -> dict[str, list[str]]:
-    """The hospitals of each value."""
+    """Group hospitals by their value of a tag, converting each value to a valid name."""
     distinct = list(dict.fromkeys(values.values()))
     words = dict(zip(distinct, _make_names(distinct), strict=True))
     hospitals: dict[str, list[str]] = {}

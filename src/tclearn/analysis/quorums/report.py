@@ -183,7 +183,7 @@ def analyse(
 
 
 def _find_forking_groups(analysis: QuorumAnalysis, fbas: Fbas, deadline: Deadline) -> ForkingGroups:
-    """Try each group of each tag, whether or not the user has asked about it."""
+    """Find the groups, under every tag, whose nodes can fork the network without help."""
     liars_min = analysis.splitting_whole.lower
     if not analysis.intersection or liars_min is None:
         return ForkingGroups()  # it forks without any group, or never

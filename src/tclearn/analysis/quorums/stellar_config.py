@@ -93,7 +93,7 @@ def _find_own_key(config: Mapping[str, Any], listed: Iterable[NodeId]) -> NodeId
 
 
 def _decode_key(text: str) -> bytes:
-    """Stellar writes a key in base 32, between a byte for its kind and a checksum of two."""
+    """Decode a Stellar key from base 32, dropping its type byte and its two-byte checksum."""
     return b32decode(text)[1:-2]
 
 

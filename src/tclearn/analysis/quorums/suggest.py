@@ -139,7 +139,7 @@ def _prove_impossible(count: int, failing: int, lying: int, what: str) -> str | 
 
 
 def _proposals(groups: Mapping[str, Sequence[NodeId]]) -> Iterator[QuorumDesign]:
-    """Every threshold of both forms."""
+    """Yield all candidate quorum sets: flat ones, and those nested by organisation."""
     sizes = [len(nodes) for nodes in groups.values()]
     everybody = tuple(node for nodes in groups.values() for node in nodes)
     for threshold in range(len(everybody) // 2 + 1, len(everybody) + 1):
@@ -155,7 +155,10 @@ def _proposals(groups: Mapping[str, Sequence[NodeId]]) -> Iterator[QuorumDesign]
 
 
 def _one_level(threshold: int, everybody: tuple[NodeId, ...], sizes: Sequence[int]) -> QuorumDesign:
-    """A threshold over all hospitals; organisations fail from the largest to the smallest."""
+    """Return the design that needs `threshold` of all hospitals, with its fault tolerance.
+
+    Organisations are assumed to fail in order of size, the largest first.
+    """
     form = flat(threshold, len(everybody))
     return QuorumDesign(
         quorum_set=QuorumSet(threshold, everybody),

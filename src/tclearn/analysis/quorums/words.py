@@ -56,7 +56,7 @@ def describe_analysis(report: QuorumAnalysis) -> list[str]:
 
 
 def describe_forking_groups(report: QuorumAnalysis) -> list[str]:
-    """Name the groups that need no accomplice for a fork, in a sentence for each tag."""
+    """Name the groups that can fork the network alone, in one sentence for each tag."""
     sentences = [
         f"A single {tag} can fork the network by lying: {abbreviate_names(names, SETS_MAX)}."
         for tag, names in report.forking_groups.by_tag.items()
@@ -279,7 +279,7 @@ def _describe_family(title: str, family: SetFamily, names: Names) -> str:
 
 
 def _describe_orbit(orbit: Orbit, names: Names) -> str:
-    """Describe all sets of an orbit, as in "a, with any 2 of b, c, d"."""
+    """Describe a family of sets of interchangeable nodes, as in "a, with any 2 of b, c, d"."""
     fixed: list[NodeId] = []
     parts = []
     for choice in orbit.choices:

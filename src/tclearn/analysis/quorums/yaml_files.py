@@ -37,7 +37,7 @@ _FORM: Final = (
 
 
 def holds_only_trust(tree: Mapping[str, Any]) -> bool:
-    """Whether the author of a file means quorum sets or slices, and not a scenario."""
+    """Whether a YAML file holds only quorum sets or slices, rather than a scenario."""
     if "slices" in tree:
         return True
     scenario_keys = {field.alias or name for name, field in Scenario.model_fields.items()}
@@ -47,7 +47,7 @@ def holds_only_trust(tree: Mapping[str, Any]) -> bool:
 
 
 def holds_only_protocol(tree: Mapping[str, Any]) -> bool:
-    """Whether a file has quorum sets where a scenario has them, but no hospitals or other keys."""
+    """Whether a YAML file holds only a `protocol` section with quorum sets, plus labels."""
     protocol = tree.get("protocol")
     if tree.keys() - _LABELS != {"protocol"} or not isinstance(protocol, dict):
         return False

@@ -27,7 +27,7 @@ _NAMES_MAX: Final = 10
 
 
 class Showing(Enum):
-    """What a signed update shows of the attack that is declared for its round."""
+    """How a signed update compares with the attack that the scenario declares for its round."""
 
     ATTACK = auto()
     """The update equals the declared attack, as recomputed here."""
@@ -55,7 +55,7 @@ _REMARKS: Final[Mapping[Showing, str]] = {
 
 
 class Declarations:
-    """Collects what the blocks of a run show of its scenario's faults and notices."""
+    """Tracks which of a scenario's faults and governance requests appear in the run's blocks."""
 
     def __init__(self, scenario: Scenario) -> None:
         self._scenario = scenario
@@ -94,7 +94,10 @@ class Declarations:
         return any(showing is Showing.HONEST for _, showing in self._updates)
 
     def describe_gaps(self, *, is_simulated: bool) -> Iterator[str]:
-        """Yield a message for each gap. If `is_simulated`, the replay has checked the faults."""
+        """Yield a caveat for each declared attack, notice or fault that is not confirmed.
+
+        If `is_simulated`, the repeated simulation has checked the faults, so fewer caveats remain.
+        """
         for (author, showing), heights in self._updates.items():
             if showing is Showing.HONEST or (showing is Showing.UNKNOWN and not is_simulated):
                 yield _REMARKS[showing].format(author, name_heights(heights))

@@ -48,7 +48,7 @@ def _compare(first: Value, second: Value, path: tuple[str, ...]) -> Divergence |
 
 
 def _entries(value: Value) -> list[tuple[str, Value]]:
-    """The items of a map or a list, by key or number."""
+    """Return the (key, item) pairs of a map or list; empty for any other value."""
     if isinstance(value, Mapping):
         return list(value.items())
     if isinstance(value, Sequence) and not isinstance(value, bytes | str):

@@ -32,7 +32,7 @@ class ReplicaDivergence:
 
 
 def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[Path, Path]]:
-    """Yield the replicas to compare: those of one owner, or the two that were asked for."""
+    """Yield the pairs of replicas to compare: each hospital's two, or the two single ones given."""
     if first.is_single_replica and second.is_single_replica:
         yield first.replicas[0], second.replicas[0]
         return

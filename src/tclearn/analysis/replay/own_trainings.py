@@ -1,4 +1,4 @@
-"""Keeps what an audit trains to check the ledger, so that its simulation need not repeat it.
+"""Caches the updates that an audit retrains, so that its simulation need not train them again.
 
 Nothing that the run stored enters here. A training is found by all of its inputs, among them the
 digest of its base, so the simulation finds only those whose base it has reached by itself.
@@ -19,7 +19,7 @@ _SPACE_SHARE_MAX: Final = 0.25
 
 
 class OwnTrainings:
-    """A `Store` in a nameless file. What does not fit is left out, and so is trained again."""
+    """A `Store` of training results in a temporary file. Results that do not fit are not cached."""
 
     def __init__(self, file: IO[bytes], bytes_max: int) -> None:
         self._file = file
@@ -28,7 +28,7 @@ class OwnTrainings:
         """The offset of each result, and the sizes of its parts."""
 
     def read(self, key: Digest) -> Sequence[bytes] | None:
-        """A result of this audit; None if it has none."""
+        """Return the parts of a cached training result; None if it is not cached."""
         if key not in self._places:
             return None
         offset, sizes = self._places[key]

@@ -36,7 +36,10 @@ class Registers:
         self._lists = {node: _read_list(work, node) for node in self._hospitals}
         """Each hospital's stored list of records; None if it is absent or unreadable."""
         self._opens_newest_root: dict[NodeId, bool] = {}
-        """Whether a hospital's secret opens its newest root on any replica; absent if untried."""
+        """By hospital, whether its stored secret reproduces its newest Merkle root.
+
+        A match on any replica of that hospital counts. The key is absent until a check was made.
+        """
 
     def find_records(self, node: NodeId, round_number: int) -> Records | None:
         """Return a hospital's listed records; None if its list is for another round."""
@@ -44,7 +47,10 @@ class Registers:
         return listed.records if listed and listed.round_number == round_number else None
 
     def follow(self, replica: str, state: ChainState) -> None:
-        """Try a hospital's newest secret, once its own replica reaches the round of that secret."""
+        """Check that a hospital's newest secret reproduces the Merkle root of its records.
+
+        Nothing is checked until that hospital's replica reaches the round of the secret.
+        """
         node = owner_of(replica)
         secrets = self._secrets.get(node)
         number = state.round_count + 1

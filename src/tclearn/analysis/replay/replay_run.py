@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from .timeline import Timeline
 
 _End = tuple[int | None, str | None]
-"""The height and the core hash of a replica's last sound block."""
+"""The height and the core hash of a replica's last valid block."""
 _NOTHING: _End = (None, None)
 _NO_LINE = "no line"
 _STOP_SIGNAL = 15
@@ -270,7 +270,7 @@ def _check_checkpoints(
 
 
 def _read_last_state(directory: Path) -> ChainState | None:
-    """The chain of a replica after its last sound block."""
+    """Return the chain state after a replica's last valid block; None if it has none."""
     state = None
     for step in walk(directory):
         if isinstance(step, ChainStep):

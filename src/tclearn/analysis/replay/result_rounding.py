@@ -53,12 +53,15 @@ def find_dependence(file: str, mismatch: Mismatch) -> DependsOn:
 
 
 def depends_on_baselines(file: str, mismatch: Mismatch) -> bool:
-    """Whether a value follows from models that no block confirms."""
+    """Whether a result depends on the baseline models, which the ledger does not record."""
     return DependsOn.BASELINES in find_dependence(file, mismatch)
 
 
 def measure_size_ppm(file: str, mismatch: Mismatch) -> float:
-    """The difference of two scores, or the relative one of other decimals; otherwise infinite."""
+    """Return the size of a mismatch in millionths.
+
+    It is absolute for scores, relative for other floats, and infinite for any other value.
+    """
     ours = mismatch.ours
     theirs = mismatch.theirs
     if type(ours) is int and type(theirs) is int and _is_score(file, mismatch):
@@ -102,7 +105,7 @@ class ResultRounding:
         return size_ppm <= _DERIVED_FACTOR * move_ppm
 
     def _is_unbounded(self, file: str, mismatch: Mismatch) -> bool:
-        """Whether rounding reaches a value in a way that no disturbance here imitates."""
+        """Whether rounding can move a value by an amount that `_disturb` cannot estimate."""
         is_float32 = not self.inputs.coalition.plan.model.is_portable
         if file == PREDICTIONS_FILE:  # large weights magnify the error of a single output
             return is_float32 or mismatch.is_within(LAST_DIGITS_PPM / PPM)
@@ -146,7 +149,7 @@ class ResultRounding:
     def _measure_move(
         self, exact: HeldOutModel, weights: Weights, error: float, *, is_baseline: bool = False
     ) -> float:
-        """The largest change of any score on T, if some weights are disturbed."""
+        """Return the largest change of any test score when `weights` are perturbed by `error`."""
         weights = _disturb(weights, error)
         disturbed = score_held_out(self.inputs.coalition, weights, is_baseline=is_baseline)
         pairs = zip(self._list_scores(exact), self._list_scores(disturbed), strict=False)

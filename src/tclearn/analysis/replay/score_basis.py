@@ -16,7 +16,10 @@ _SetDigests: TypeAlias = tuple[Digest, frozenset[Digest]]
 
 @dataclass(frozen=True, slots=True)
 class ScoreBasis:
-    """Keys that two runs share if a score has the same metric and patients; None if unknown."""
+    """Keys that tell whether two runs' scores are comparable; None if that is unknown.
+
+    Two runs have the same key if the score has the same metric and the same patients.
+    """
 
     on_global: Hashable = None
     """The key for scores on the shared validation set G."""
@@ -29,7 +32,7 @@ class ScoreBasis:
 
 
 def find_score_bases(runs: Sequence[RunResult]) -> list[ScoreBasis]:
-    """Identify patients by what the runs recorded, because a data file may have changed since."""
+    """Return each run's `ScoreBasis`, from what it recorded: its data files may have changed."""
     # A digest covers the prepared features, which can differ between releases for equal patients.
     global_sets: dict[Hashable, Digest] = {}
     local_sets_by_split: dict[Hashable, frozenset[Digest]] = {}

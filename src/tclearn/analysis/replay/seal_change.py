@@ -24,7 +24,7 @@ from .divergence import Divergence
 
 @dataclass(frozen=True, slots=True)
 class SealChange:
-    """The first difference of two seals that their owners' timing does not explain."""
+    """A difference between two replicas' seals of one block that message timing cannot explain."""
 
     height: int
     field: Divergence
@@ -52,7 +52,10 @@ def _execution_id(step: ChainStep) -> object:
 def _compare_seals(
     one: ChainStep, other: ChainStep, *, is_same_record: bool
 ) -> Iterator[SealChange]:
-    """Yield the changes, those of verdicts first; `is_same_record` if all bytes must be equal."""
+    """Yield the differences between two seals of a block, starting with those in verdicts.
+
+    `is_same_record` says that both are copies of one hospital's record, so all bytes must be equal.
+    """
     height = one.after.height
     ours, theirs = (
         {verdict.node: verdict for verdict in step.block.seal.verdicts} for step in (one, other)

@@ -19,7 +19,7 @@ from tclearn.simulation.runs.stored.walk import ChainStep
 
 
 class Signers:
-    """Follows a replica, together with the others that have its genesis."""
+    """Tracks one replica's blocks and keys, to tell who is accountable for a signed statement."""
 
     def __init__(self, scope: ConvictionScope, others: Mapping[str, "Signers"]) -> None:
         """Start before the genesis.
@@ -59,7 +59,7 @@ class Signers:
         )
 
     def answers_for_sheet(self, node: NodeId) -> bool:
-        """Whether a hospital is accountable for its sheet in the last block."""
+        """Whether a hospital is accountable for its scores of the updates in the last block."""
         keys, step = self._keys, self._step
         if keys is None or step is None or not self.is_on_chain(node):
             return False
@@ -72,7 +72,11 @@ class Signers:
         )
 
     def is_on_chain(self, node: NodeId) -> bool:
-        """Whether the chain up to the last block is the one that a hospital was on."""
+        """Whether a hospital provably signed on this chain, and so can be held to its history.
+
+        A quorum must have certified the chain, the hospital's replica must not diverge from it, and
+        the `ConvictionScope` must allow naming the hospital.
+        """
         keys = self._keys
         return (
             keys is not None

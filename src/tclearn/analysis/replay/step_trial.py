@@ -24,7 +24,7 @@ _LAST_DIGIT: Final = 0.1
 
 
 def repeat_step_trial(inputs: RunInputs, tally: ReplayReportBuilder, progress: Progress) -> None:
-    """Report a step limit in the genesis that the trial does not give here."""
+    """Recalibrate the step limit, and report it if the genesis records a different one."""
     coalition = inputs.coalition
     watch = partial(progress, "recalibrating the step limit on G")
     ours = find_step_limit(inputs.scenario, coalition.plan, coalition.first_cohort, watch)

@@ -21,7 +21,7 @@ from .execution import Execution
 from .schedule import ACCEPTS, LIAR, REJECTS, Action, Move, Setup
 
 _EXCHANGES: Final = (1, 1, 2, 2, 3, 3, 4, 5, 6, 8, 12)
-"""The lengths of episodes, in exchanges of messages."""
+"""The lengths from which an attack episode's number of message exchanges is drawn."""
 _EXCHANGES_MAX: Final = 16
 _FINAL_KINDS: Final = {"confirm": 0.2, "externalize": 0.05}
 """Lower probabilities for these kinds of lie, since SCP ignores a sender's PREPARE after them."""
@@ -43,7 +43,7 @@ def draw_setup(hospital_count: int, faulty: int, rng: Random) -> Setup:
 
 @dataclass(frozen=True, slots=True)
 class _Tactics:
-    """The choices that hold for one episode; the defaults are those of a focused one."""
+    """The attacker's choices for one episode; the defaults leave the target group undisturbed."""
 
     targets: dict[int, Digest]
     """The hospitals of the group, each with the value towards which it is driven."""
@@ -72,7 +72,7 @@ class _Tactics:
 
 
 class Episode:
-    """One episode of an attack on a run."""
+    """One phase of a random attack, which drives a group of hospitals towards chosen values."""
 
     def __init__(self, run: Execution, rng: Random) -> None:
         self._run = run
@@ -81,7 +81,7 @@ class Episode:
         self._tactics = self._draw_tactics()
         self._lies_sent: set[Move] = set()
         self._signed_count_at_timeout: dict[int, int] = {}
-        """The number of statements signed by each hospital whose timeout only set a new timer."""
+        """How many statements each hospital had signed when a timeout only set a new timer."""
         self._lies: dict[tuple[int, Digest], list[int]] = {}
 
     def play(self) -> None:
@@ -167,7 +167,7 @@ class Episode:
             self._time_out(group if self._flip_coin(0.7) else list(run.replicas))
 
     def _time_out(self, group: list[int]) -> None:
-        """Let timers expire: of the hospitals that are behind, or else of all."""
+        """Fire the timers of the whole group, or usually only of members in an earlier round."""
         replicas = self._run.replicas
         top = max(replicas[index].round for index in group)
         behind = [i for i in group if replicas[i].round < top and replicas[i].timers]

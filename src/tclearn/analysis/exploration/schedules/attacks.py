@@ -26,8 +26,11 @@ from .slicing import slice_schedule
 from .witness import minimise_error
 
 State = tuple[frozenset[tuple[int, Milestone]], tuple[Digest, ...], int]
-"""A protocol state, for coverage: the milestones that honest hospitals have reached in each round,
-their decisions, and the exposure (see `_count_exposure`)."""
+"""A protocol state, as counted for coverage.
+
+It holds the protocol stages that honest hospitals reached in each round, their decisions, and how
+far undecided hospitals have advanced with the decided value (`_count_exposure`).
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +45,7 @@ class Attack:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Discovery:
-    """The state after an episode, if it may add to the search's coverage."""
+    """The protocol state after an attack episode, if it may be new to the search."""
 
     state: State
     transitions: frozenset[Hashable]

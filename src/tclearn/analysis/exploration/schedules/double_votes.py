@@ -1,4 +1,4 @@
-"""Finds the lies that hide a quorum from a hospital that counts only a sender's first vote.
+"""Finds stalls caused only by a Byzantine double vote, which the search does not count.
 
 Suppose that a quorum for a value needs a liar's vote. A hospital that first received a different
 vote from that liar ignores the second one, and so can never verify the quorum. Many implementations
@@ -22,7 +22,7 @@ from .schedule import Move
 def find_hiding_moves(
     honest: Iterable[Replica], liars: Liars, played: Iterable[tuple[Move, Iterable[Input]]]
 ) -> set[Move]:
-    """The moves that gave a hospital another vote before the one that completes a quorum."""
+    """Return the moves that delivered a liar's other vote before its quorum-completing one."""
     votes = [
         (move, event.sender, event.statement)
         for move, events in played

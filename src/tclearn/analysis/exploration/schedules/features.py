@@ -1,4 +1,4 @@
-"""The round, values and progress of a statement: all that the guided search knows of a protocol."""
+"""Extracts a statement's round, values and protocol stage, all that the guided search uses."""
 
 from dataclasses import dataclass, field
 

@@ -33,7 +33,7 @@ _TOURNAMENT_SIZE: Final = 6
 _NEW_SETUP_SHARE: Final = 0.3
 """The fraction of runs that start from a new setup instead of the corpus."""
 _EPISODES: Final = 3
-"""Episodes that a run adds."""
+"""The number of random attack episodes that a run adds to its starting schedule."""
 _ROUND_KEPT_MAX: Final = 3
 """States beyond this round are not continued: most faults show within a few rounds.
 A state with reversals may go one round further."""
@@ -68,7 +68,10 @@ class Coverage:
 
 @dataclass(slots=True)
 class _Niche:
-    """Corpus schedules with the same round, milestones, reversals, decisions and exposure."""
+    """A group of similar schedules in the fuzzer's corpus, with its priority for selection.
+
+    They agree in round, milestones, reversals, number of decisions and exposure.
+    """
 
     weight: float
     schedules: list[Schedule] = field(default_factory=list)
@@ -76,7 +79,7 @@ class _Niche:
 
 
 class GuidedSearch:
-    """Attacks one system with a fixed number of liars."""
+    """A coverage-guided fuzzer for one protocol, with a fixed number of Byzantine hospitals."""
 
     def __init__(self, testbed: Testbed, faulty: int, seed: int) -> None:
         self.coverage = Coverage()
@@ -183,7 +186,7 @@ def scale_run_count(runs: int, hospital_count: int, *, power: int) -> int:
 def _rate_niche(
     milestones: frozenset[Milestone], decided: int, reversals: int, exposure: int
 ) -> float:
-    """Weight a niche by how close it is to a fork.
+    """Return the selection weight of a group of schedules: higher if they seem close to a fork.
 
     A fork needs a second value that makes progress, and a decision that few hospitals know about.
     """

@@ -20,7 +20,7 @@ _RECENT_ROUNDS: Final = 3
 
 
 def propose_stale(run: TimelyRun, rng: Random) -> None:
-    """Send everyone a leader's first message, with content from a recent honest message."""
+    """Make a Byzantine leader propose to all hospitals what an honest one signed recently."""
     phases = _find_leader_phases(run)[:1]
     claims = {(each.value, each.more) for signed in _list_recent(run) for each in signed}
     _deliver_matching_lie(
@@ -61,7 +61,10 @@ def _deliver_matching_lie(
 
 
 def _find_leader_phases(run: TimelyRun) -> list[str]:
-    """The phases of a leader in their order; none if an honest hospital leads this round."""
+    """Return the phases in which only a leader signs, in order.
+
+    The list is empty if an honest hospital leads the current round.
+    """
     signers: Counter[tuple[str, int]] = Counter()
     positions: dict[str, int] = {}
     for signed in _list_recent(run):

@@ -43,7 +43,7 @@ from tclearn.simulation.consensus_only.values import derive_proposal, reason_of
 from ..system import value_digests
 
 ROUND_MAX: Final = 8
-"""The last round for which lies are made up, until the network is timely."""
+"""The last round for which Byzantine messages are generated, before the network is timely."""
 _VARIATIONS_MAX: Final = 64
 """The most variations of one message of a custom protocol, for one round and value."""
 _ANY_QUORUM_SET: Final = Digest(bytes(32))
@@ -92,14 +92,17 @@ def collect_votes(lie: Lie, transcript: Transcript) -> list[Signed]:
 
 
 def proposals(slot: int) -> tuple[Proposal, Proposal]:
-    """The proposal of an honest leader (A if accepted, else B), and a second one (C)."""
+    """Return an honest leader's proposal, and a conflicting one for a Byzantine leader.
+
+    The first decides value A if accepted, and otherwise B. The second decides C if accepted.
+    """
     first, second, third = value_digests()
     honest = replace(derive_proposal(slot, 0), accepted=first, rejected=second)
     return honest, replace(derive_proposal(slot, 1), accepted=third)
 
 
 class Lies:
-    """The numbered lies of one protocol in one slot."""
+    """The numbered catalogue of statements that Byzantine hospitals can sign in one slot."""
 
     def __init__(self, protocol: str, slot: int, samples: Sequence[Lie], round_max: int) -> None:
         """Prepare lies up to round `round_max`; after that, liars only copy honest statements."""
@@ -220,7 +223,7 @@ class Liars:
         return [(name, statement) for name in self.names]
 
     def tell(self, lie: Lie, receiver: NodeId, transcript: Transcript) -> list[Signed]:
-        """Return the signed statements that deliver a lie: its best evidence, then the lie."""
+        """Return the signed statements that deliver a lie: supporting evidence, then the lie."""
         statement = lie.statement
         if not isinstance(statement, NewView) or lie.change is None:
             votes = collect_votes(lie, transcript)
@@ -269,7 +272,10 @@ class Liars:
         return [*changes[: needed - (basis is Basis.TOO_FEW)]]
 
     def quorum_with(self, others: Sequence[NodeId], receiver: NodeId) -> int:
-        """Return how many of `others`, in order, the liars need for the receiver's quorum."""
+        """Return how many of `others`, in order, complete the receiver's quorum with the liars.
+
+        If all of them are not enough, that is their total number.
+        """
         members = self.trust.members(self.names)
         for count, node in enumerate(others):
             if self.trust.convinces(receiver, members):

@@ -25,13 +25,13 @@ from .timely import SavedRun, TimelyRun, count_livelock_rounds, replay
 from .witness import minimise_error, minimise_schedule, shorten_livelock
 
 _NEW_OPENING_SHARE: Final = 0.7
-"""The fraction of runs that start from a new opening; it falls as runs survive more rounds."""
+"""The fraction of runs that start afresh, not from a saved state; it falls as stalls lengthen."""
 _INSTANTS_MAX: Final = 12
 """The maximum number of timer deadlines that one run plays."""
 _FRUITLESS_RUNS_MAX: Final = 60
 """The search begins anew after this many runs without progress, for each round survived."""
 _SAVED_STATES_MAX: Final = 200
-"""The maximum number of saved states of each rank."""
+"""The maximum number of saved states with the same rank (rounds survived, plus a bonus)."""
 _CONTESTED_BONUS: Final = 2
 """The rounds added to the rank of a state in which two values compete.
 
@@ -49,16 +49,16 @@ class LivelockCoverage:
     """The rounds without a decision that make a livelock."""
     runs: int = 0
     timely: int = 0
-    """Runs in which the network became timely. The others ended in their opening."""
+    """Runs in which messages began to arrive without delay. The other runs ended before that."""
     blocked: int = 0
-    """Runs that were not played, since the liars block a hospital and can halt it by silence."""
+    """Runs that were skipped, because the liars can halt an honest hospital by mere silence."""
     longest: int = 0
-    """The most rounds that a timely network went without a decision."""
+    """The most rounds that passed without a decision while messages arrived without delay."""
 
 
 @dataclass(slots=True, eq=False)
 class _Start:
-    """An undecided state, and the tactics that led to it."""
+    """A saved undecided state from which runs continue, and the tactics that led to it."""
 
     saved: SavedRun
     tactics: tuple[Tactic, ...]
@@ -67,14 +67,14 @@ class _Start:
 
 @dataclass(slots=True)
 class _Level:
-    """The saved states that have the same rank."""
+    """The saved states that have the same rank: rounds survived, plus a bonus."""
 
     starts: list[_Start] = field(default_factory=list)
     visits: int = 0
 
 
 class LivelockSearch:
-    """Attacks the termination of one system, run by run."""
+    """Searches for Byzantine moves that keep a protocol from deciding, one run at a time."""
 
     def __init__(
         self,
@@ -101,7 +101,7 @@ class LivelockSearch:
         self._rng = Random(stream_seed(seed, "livelock"))  # noqa: S311 (no secret)
         self._openings = Openings(len(testbed.hospitals), liars, self._rng)
         self._levels: dict[int, _Level] = {}
-        """By rank: the rounds survived, with a bonus for a contested state."""
+        """The saved states by rank: the rounds survived, plus a bonus if two values compete."""
         self._seen: set[Hashable] = set()
         self._improved_at = 0
 
@@ -172,7 +172,7 @@ class LivelockSearch:
             tactics = (*tactics, play_instant(run, tactics, self._rng))[-_TACTICS_KEPT:]
 
     def _record_livelock(self, first: Schedule) -> None:
-        """Keep a livelock, unless its shortest form needs double votes that excuse it."""
+        """Minimise and record a livelock, unless it depends on Byzantine double votes."""
         shortest = shorten_livelock(self._testbed, first, self._stop)
         run = replay(self._testbed, shortest)
         if run.livelock is None:
@@ -191,7 +191,10 @@ class LivelockSearch:
         self._improved_at = self.coverage.runs
 
     def _choose_start(self) -> _Start:
-        """Prefer the states that have lasted longest, and fall back as they keep failing."""
+        """Choose a saved state to continue, preferring those that stayed undecided longest.
+
+        The more often a rank has been tried, the more the lower ranks are preferred.
+        """
         record = max(self._levels)
 
         def cost(rank: int) -> int:

@@ -67,7 +67,10 @@ def _sample_runs(testbed: Testbed) -> list[Execution]:
 
 
 def _find_collected_phases(sent: Sequence[Sent]) -> defaultdict[str, set[str]]:
-    """Map each phase to the same round's point-to-point phases whose messages it forwards."""
+    """Map each phase to the phases whose messages a leader collects and forwards with it.
+
+    Only point-to-point phases of the same round count.
+    """
     custom_messages = [
         (broadcast, broadcast.features.statement)
         for broadcast in sent

@@ -17,13 +17,16 @@ from .schedule import LIAR, Action, Move, Schedule, Setup
 from .timely import TimelyRun
 
 _OPENING_ROUND_MAX: Final = 3
-"""The last round in which the network becomes timely."""
+"""The latest round in which messages may begin to arrive without delay."""
 _TIMERS_PER_ROUND_MAX: Final = 3
-"""Timers that may expire at a hospital to bring it into the next round."""
+"""The most timers fired at a hospital, per round, to bring it into a later round."""
 _EXCHANGES: Final = (0, 0, None, None, 1, 1, 1, 2, 2, 2, 3)
 """The values from which `Tactic.before` and `Tactic.after` are drawn."""
 _OPENING_EXCHANGES: Final = (None, None, 2, 3, 3, 4, 5)
-"""The numbers of exchanges for the first attack of an opening, which must reach a lock."""
+"""The choices for the number of message exchanges in a run's first attack.
+
+That attack must get far enough for a hospital to lock a value.
+"""
 _RANKED_GROUP_SHARE: Final = 0.7
 """The probability that the liars choose their group by its progress, and not at random."""
 _REPEAT_SHARE: Final = 0.7
@@ -31,13 +34,13 @@ _REPEAT_SHARE: Final = 0.7
 _RIVAL_VALUES_SHARE: Final = 0.5
 """The probability that the first leader prefers one value, and all other hospitals the other."""
 _SECOND_EPISODE_SHARE: Final = 0.25
-"""The probability that an opening gets one more episode."""
+"""The probability of one more random attack episode before the network becomes timely."""
 _LEADING_SHARE: Final = 0.5
 """The probability that a new tactic has `Tactic.leads` set."""
 
 
 class Tactic(NamedTuple):
-    """How the liars act around one deadline.
+    """How the Byzantine hospitals act just before and after honest hospitals' timers expire.
 
     `before` and `after` count the message exchanges in which they agree with a group of honest
     hospitals. None means that they play a random `Episode` instead.
@@ -48,21 +51,24 @@ class Tactic(NamedTuple):
     after: int | None
     """The exchanges just after the timers expire."""
     leads: bool
-    """Whether the liars also speak as leaders; the hospitals ignore that in another's round."""
+    """Whether the Byzantine hospitals also send a leader's messages.
+
+    Honest hospitals ignore such messages in a round that another hospital leads.
+    """
 
 
 class Openings:
-    """Draws the part of a run before the network is timely."""
+    """Draws the first phase of a livelock attack, in which messages can still be delayed."""
 
     def __init__(self, hospital_count: int, liars: int | Collection[int], rng: Random) -> None:
         self._count = hospital_count
         self._liars = liars
         self._rng = rng
         self._played: dict[tuple[int, ...], list[Schedule]] = {}
-        """Undecided attacks, by the sorted numbers of milestones that the hospitals reached."""
+        """Earlier attacks that left all undecided, by the sorted counts of stages reached."""
 
     def choose(self) -> Schedule:
-        """A new setup, or an earlier attack that left some hospitals ahead of most others."""
+        """Return a fresh setup, or an earlier attack that left some hospitals ahead of most."""
         rng = self._rng
         if not self._played or rng.random() >= _REPEAT_SHARE:
             return Schedule(self._draw_setup())
@@ -71,7 +77,11 @@ class Openings:
         return rng.choice(self._played[progress])
 
     def play(self, run: TimelyRun, start: Schedule) -> None:
-        """Play from a chosen start until the network is timely, or give up before that."""
+        """Play the first phase from `start`, and then make the network timely.
+
+        It gives up before that if a stall is no longer a possible finding, or the round is too
+        late.
+        """
         rng = self._rng
         run.play(start)
         if run.blocked:
@@ -121,7 +131,10 @@ class Openings:
 
 
 def play_instant(run: TimelyRun, earlier: Sequence[Tactic], rng: Random) -> Tactic:
-    """Play up to the next deadline, mostly with one of the `earlier` tactics; return the tactic."""
+    """Play the attack around one timer deadline, and return the tactic that was used.
+
+    That is usually one of the `earlier` tactics.
+    """
     tactic = Tactic(rng.choice(_EXCHANGES), rng.choice(_EXCHANGES), rng.random() < _LEADING_SHARE)
     if earlier and rng.random() < _REPEAT_SHARE:
         tactic = rng.choice(earlier)

@@ -1,4 +1,4 @@
-"""The class of runs that the systematic search covers, for each built-in protocol.
+"""Defines, for each built-in protocol, the lockstep runs that the systematic search covers.
 
 A run is a fixed sequence of steps. In a delivery step, each honest hospital receives at most one of
 the step's lies, and then the step's message from any subset of the other honest hospitals. In a
@@ -30,7 +30,10 @@ from .features import Features
 from .replica import Replica, Sent
 
 _NOMINATION_STEPS: Final = 4
-"""Enough for two hospitals to confirm different values: two votes, accept, confirm."""
+"""The number of SCP nomination steps: two votes, accept and confirm.
+
+That is enough for two hospitals to confirm different values.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +86,7 @@ def _phase(
 
 
 def _votes(views: int) -> Iterator[ProtocolStep]:
-    """Yield the steps of a plain vote, which has no views: each offers the votes again."""
+    """Yield the steps of a plain vote. It has no views, so the votes are offered `views` times."""
     for _ in range(views):
         yield _phase(Vote, 0, lambda replica: replica.signed)
 
@@ -106,7 +109,11 @@ def _pbft(views: int) -> Iterator[ProtocolStep]:
 
 
 def _pbft_summary(first: int, replica: Replica) -> Hashable:
-    """Every commit, and the other statements from a view on, which a later step may deliver."""
+    """Return what still matters of a PBFT node's state, so that equal states can be merged.
+
+    That is every commit, and its other statements from view `first` on, which a later step may
+    deliver.
+    """
     return frozenset(
         features
         if isinstance(features.statement, ViewChange)
@@ -172,4 +179,4 @@ STEPS: Final[dict[str, Callable[[int], Iterator[ProtocolStep]]]] = {
     "pbft": _pbft,
     "scp": _scp,
 }
-"""By protocol, the steps of a number of views or ballots."""
+"""By protocol, the function that yields its steps for a given number of views or ballots."""

@@ -1,4 +1,4 @@
-"""The systematic search: plays every run of the class that `steps` defines, breadth first.
+"""Exhaustive breadth-first search of the class of lockstep runs that `steps.py` defines.
 
 In that class, all hospitals advance in lockstep. Within a step they are independent, so each one's
 outcomes are computed once and then combined. Cases that lead to the same summaries and decisions
@@ -33,22 +33,22 @@ STATES_MAX: Final = 300_000
 
 @dataclass(slots=True)
 class ClassCoverage:
-    """How much of the class a systematic search has covered."""
+    """The progress of a systematic search through all lockstep runs within its bounds."""
 
     views: int
     steps: int
-    """The steps of the class, over all placements of leader and liars."""
+    """The total number of steps to search, over all choices of leader and Byzantine hospitals."""
     merged: bool = True
-    """Whether one case stands for all that leave the same statements to deliver."""
+    """Whether runs that leave the same statements to deliver are merged into one."""
     steps_done: int = 0
     states: int = 0
     """The states of the whole system that were continued."""
     cases: int = 0
-    """The number of runs that those states represent, in the placements that are finished."""
+    """The runs that the states represent, summed over finished choices of leader and liars."""
 
     @property
     def complete(self) -> bool:
-        """Whether the whole class is covered."""
+        """Whether every lockstep run within the bounds has been covered."""
         return self.steps_done == self.steps
 
 
@@ -67,15 +67,18 @@ class _HospitalState:
 _Placement = tuple[int, tuple[int, ...]]
 """The positions of the leader and of the liars."""
 _Offers = tuple[dict[int, tuple[Move, ...]], ...]
-"""For the liars and then each honest sender, the available moves by the id of their inputs."""
+"""The moves available to a hospital in a step: first the lies, then one entry per sender.
+
+Each entry is keyed by the id of the inputs that its moves deliver.
+"""
 
 
 class _Outcome(NamedTuple):
-    """The choices of one hospital in a step that are merged under one key."""
+    """A set of deliveries to one hospital in a step that all lead to equivalent states."""
 
     key: int
     choice: tuple[int, ...]
-    """The representative choice that is continued, as the ids of its inputs."""
+    """The ids of the inputs in the one delivery that is continued for the whole set."""
     size: int
 
 
@@ -105,7 +108,7 @@ class _Frontier:
 
 
 class SystematicSearch:
-    """Covers the class for one system, a number of liars and a number of views."""
+    """Searches all lockstep runs of a protocol, for given numbers of liars and of views."""
 
     def __init__(self, testbed: Testbed, faulty: int, views: int, *, symmetry: bool = True) -> None:
         """Plan the search.
@@ -209,7 +212,7 @@ class SystematicSearch:
 
 
 class _Expansion:
-    """The outcomes of one step for single hospitals, each computed once."""
+    """Computes the successors of states in one step, caching each hospital's outcomes."""
 
     def __init__(
         self,
@@ -221,7 +224,10 @@ class _Expansion:
         merges: bool,
         anonymous: bool,
     ) -> None:
-        """Prepare a step. First values matter only for `proposers`, which may lead later."""
+        """Prepare a step. A hospital's initial value matters only if it is in `proposers`.
+
+        Those are the hospitals that may lead a later view.
+        """
         self._run = run
         self._step = step
         self._proposers = proposers
@@ -306,7 +312,7 @@ class _Expansion:
         return self._outcomes[situation]
 
     def _result(self, local: _HospitalState, choice: tuple[int, ...]) -> tuple[int, int]:
-        """The key of a hospital after a choice, and the number of its timers."""
+        """Return a hospital's merge key and number of timers after it receives some inputs."""
         kind = self._kinds[local]
         if (kind, choice) not in self._results:
             for length, replica in enumerate(self._play(local, choice)):

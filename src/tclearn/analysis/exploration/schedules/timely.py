@@ -1,4 +1,4 @@
-"""A run whose network becomes timely while the liars go on.
+"""Plays a run in which messages stop being delayed, while Byzantine hospitals keep attacking.
 
 From the first `Action.WAIT` on, messages take no time and timers take what they were set to. Time
 then passes in *instants*, from one deadline to the next. Within an instant, the attacker orders its
@@ -41,7 +41,7 @@ def count_livelock_rounds(testbed: Testbed) -> int:
 
 @dataclass(frozen=True, slots=True)
 class _State:
-    """A snapshot of the honest hospitals between two instants."""
+    """A snapshot of the honest hospitals between two timer deadlines."""
 
     snapshots: tuple[Any, ...]
     replicas: Mapping[int, Replica]
@@ -52,7 +52,7 @@ class _State:
 
 @dataclass(frozen=True, slots=True)
 class SavedRun:
-    """A run between two instants."""
+    """A run that was saved between two timer deadlines, so that it can be continued."""
 
     schedule: Schedule
     state: _State | None = None
@@ -65,7 +65,7 @@ class TimelyRun(Execution):
     def __init__(self, testbed: Testbed, setup: Setup, observer: Observer | None = None) -> None:
         super().__init__(testbed, setup, observer)
         self.timely = False
-        """Whether the network has become timely."""
+        """Whether messages now arrive without delay, and timers expire on time."""
         self.survived = 0
         """The number of rounds that all honest hospitals have completed on the timely network."""
         self.livelock: Violation | None = None
@@ -97,7 +97,7 @@ class TimelyRun(Execution):
         return not busy and self._is_stalled()
 
     def apply(self, move: Move) -> bool:
-        """Play a move of the attacker, unless a timely network rules it out."""
+        """Play an attacker's move, unless it is impossible once messages arrive without delay."""
         if self.violation is not None or (self.timely and not self._is_timely(move)):
             return False
         if self.forbids_double_votes and move.action in LIES and not self._note_votes(move):
@@ -111,7 +111,7 @@ class TimelyRun(Execution):
         return self._play(move)
 
     def wait(self) -> None:
-        """End the instant, and go on to the next deadline."""
+        """Deliver all pending messages, fire due timers, and advance to the next deadline."""
         self.apply(Move(next(iter(self.replicas)), Action.WAIT))
 
     def finish(self, *, heals: bool) -> None:
@@ -133,7 +133,7 @@ class TimelyRun(Execution):
         return Schedule(self.setup, tuple(self._attacker_moves), self._heals)
 
     def due(self) -> list[int]:
-        """The hospitals with a timer that expires in this instant."""
+        """Return the positions of the hospitals with a timer that expires now."""
         return [i for i, each in self.replicas.items() if each.timers and each.timers[0][0] == 0]
 
     def save(self) -> SavedRun:

@@ -1,4 +1,4 @@
-"""A case: the twins, partitions and mutation of one slot, and its textual id.
+"""One test case of the twins search: its twins, partitions and mutation, and its textual id.
 
     l1/t4/AABBA/x3/00110/-/01010/m2.5.3.7
     |  |  |     |  |     | |     a changed message: sent in round 2 by instance 5 to instance 3
@@ -63,7 +63,7 @@ class Case:
     twins: tuple[int, ...]
     """The hospitals that run twice, ascending, from 0."""
     values: tuple[int, ...]
-    """The value justified at each instance: the hospitals, then the twins."""
+    """The value that each instance may decide at first: the hospitals, then the twins."""
     cuts: tuple[Cut, ...] = ()
     """The successive partitions, without trailing ones in which all are connected."""
     span: int = 1
@@ -74,7 +74,7 @@ class Case:
     """The message that is changed, if one is."""
 
     def __str__(self) -> str:
-        """The id."""
+        """Return the case's textual id, which `--case` accepts."""
         twins = ",".join(str(twin + 1) for twin in self.twins) or "0"
         parts = [
             f"l{0 if self.leader is None else self.leader + 1}",
@@ -121,7 +121,7 @@ def _normalise_cut(cut: Cut) -> Cut:
 
 
 def parse_case(text: str, hospital_count: int, *, led: bool) -> Case:
-    """Read an id.
+    """Parse a test case from its textual id, such as ``l1/t4/AABBA/00110``.
 
     Args:
         text: The id.

@@ -29,8 +29,11 @@ class RoundTiming:
     loses: bool = False
     """Whether messages across a partition are dropped instead of delayed."""
     free: bool = False
-    """Whether all values of the case are justified everywhere from the start (each instance's own
-    first), and not only once the network has healed."""
+    """Whether every instance may decide all values of the case from the start.
+
+    It then learns its assigned value first. Otherwise it learns other values once the network
+    heals.
+    """
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -66,7 +69,7 @@ class Configuration:
     next: dict[Hashable, "Configuration"] = field(default_factory=dict)
     """The next configuration, by the faults of the next round."""
     end: "Configuration | None" = None
-    """The final configuration without further partitions."""
+    """The cached final state when play continues from here without partitions."""
 
     @property
     def undecided(self) -> tuple[int, ...]:
@@ -91,7 +94,7 @@ class RoundFaults:
     mutation: Mutation | None = None
     """The mutation of a statement of this round."""
     spread: tuple[tuple[Justified, ...], ...] = ()
-    """The values justified at each instance from this round on, if they change."""
+    """The values that each instance may decide from this round on; empty if unchanged."""
 
 
 NO_FAULTS = RoundFaults()

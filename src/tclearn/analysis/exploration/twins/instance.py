@@ -54,7 +54,7 @@ _EXPIRIES_MAX = 1000
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Inputs:
-    """A parcel of inputs that a node receives together. Equal parcels are one object."""
+    """A batch of inputs that a node receives together. Equal batches are one object."""
 
     events: tuple[Input, ...]
     """The inputs, in the order of delivery."""
@@ -103,7 +103,10 @@ class InstanceSnapshot:
 
 
 class AssignedValues(MemoryPayload):
-    """An `engine.payload.Payload` whose justified values are assigned from outside."""
+    """A stand-in for training and ledger, which is told the values that may be decided.
+
+    It implements `engine.payload.Payload`.
+    """
 
     def __init__(self, hospital: NodeId, opening: SlotOpened) -> None:
         self.slot = opening.slot
@@ -160,7 +163,7 @@ class AssignedValues(MemoryPayload):
         return Outgoing(self._hospital, statement, tuple(supporting))
 
     def lie(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Outgoing:
-        """The message for a lie; lies are made between two rounds."""
+        """Wrap a Byzantine statement like any other; mutations are applied between rounds."""
         return self.wrap(statement, supporting, again=again)
 
     def values(self) -> Sequence[Digest]:
@@ -205,7 +208,7 @@ class Outbox:
         self.receive: Callable[[str, Any], None]
 
     def connect(self, instance: str, receive: Callable[[str, Any], None]) -> None:
-        """Note how the instance is reached."""
+        """Store the callback that delivers messages to the instance."""
         self.receive = receive
 
     def send(
@@ -247,7 +250,7 @@ class Outbox:
 
 
 class Instance:
-    """A host that can be restored to a snapshot."""
+    """One running copy of a hospital, in a `Host` that can be restored to a snapshot."""
 
     def __init__(
         self,

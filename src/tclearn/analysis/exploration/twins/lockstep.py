@@ -89,7 +89,10 @@ class Lockstep:
         return self._play_to_end(configuration, watch)
 
     def _spread_values(self, case: Case, roster: Roster) -> tuple[tuple[Justified, ...], ...]:
-        """The values justified at each instance once it has all proposals of honest ones."""
+        """Return the values that each instance may decide once the network has healed.
+
+        It has then received every proposal that an honest instance has.
+        """
         values = {case.values[index] for index in roster.honest}
         decidable = (
             self._may_decide(hospital, value, values)
@@ -100,7 +103,7 @@ class Lockstep:
 
     @property
     def free(self) -> bool:
-        """Whether all values of a case are justified everywhere."""
+        """Whether every instance may decide all values of a case from the start."""
         return self._timing.free
 
     def _clear_caches(self) -> None:
@@ -157,7 +160,7 @@ class Lockstep:
     def _may_decide(
         self, hospital: NodeId, value: int, others: Iterable[int]
     ) -> tuple[Digest, ...]:
-        """The values justified at an instance that heard of one value first, then of others."""
+        """Return the values that a hospital may decide after it hears of `value`, then `others`."""
         heard = (value, *sorted(set(others) - {value}))
         return self._judges.may_decide(hospital, tuple(self.values[each] for each in heard))
 

@@ -195,7 +195,7 @@ def _draw_numbers(size: int, seed: int, count: int | None) -> Iterator[int]:
 
 
 def decision_rounds(lockstep: Lockstep) -> int:
-    """The rounds of a decision without faults: the default length of a partition."""
+    """Return the rounds that a fault-free decision takes: the default length of a partition."""
     system = lockstep.system
     values = (0,) * len(system.hospitals)
     rounds = lockstep.play(Case(0 if system.led else None, (), values)).round_number

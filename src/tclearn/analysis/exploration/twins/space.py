@@ -61,23 +61,23 @@ class _Group:
     twinned: bool
     """Whether each member has a twin."""
     kinds: int
-    """The number of possible columns for a member, or of pairs of columns if it has a twin."""
+    """The number of ways to choose a member's value and partition sides, with its twin's."""
     count: int
-    """The number of ways to assign columns to all members."""
+    """The number of ways to choose the values and partition sides of all members."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Setting:
-    """A choice of leader and twins; the columns remain to be chosen."""
+    """A choice of leader and twins; each instance's value and partition sides remain open."""
 
     leader: int | None
     """The hospital that leads."""
     twins: tuple[int, ...]
     """The hospitals that run twice."""
     fixed: int
-    """The hospital whose first instance is on side 0."""
+    """The hospital whose first instance stays on side 0 of every partition, by symmetry."""
     fixed_values: int
-    """The number of values that may be justified at that instance."""
+    """The number of values that can be assigned to the first instance of `fixed`."""
     groups: tuple[_Group, ...]
     """The groups of all other instances."""
     mutations: int
@@ -90,7 +90,7 @@ class _Setting:
 
 
 class Space:
-    """The cases of a system within bounds."""
+    """All test cases of the twins search within some bounds, numbered for random access."""
 
     def __init__(self, system: System, bounds: Bounds) -> None:
         """Count the cases of `system` within `bounds`.
@@ -147,7 +147,7 @@ class Space:
         return tuple(each[0] for each in self._interchangeable)
 
     def _classes(self, leader: int | None) -> tuple[tuple[int, ...], ...]:
-        """The hospitals that can be exchanged once it is known who leads."""
+        """Group the hospitals that are still interchangeable once the leader is chosen."""
         classes: list[tuple[int, ...]] = []
         for alike in self._interchangeable:
             roles: dict[int, list[int]] = {}

@@ -128,7 +128,7 @@ def _describe_steps(played: Round, before: Configuration | None, name: Namer) ->
 
 
 def _describe_lie(played: Round, name: Namer) -> str:
-    """The changed statement, as it waits for its receivers."""
+    """Describe a round's mutated statement, found among the pending messages."""
     mutation = played.faults.mutation
     step = None if mutation is None else played.steps[mutation.sender]
     if mutation is None or step is None:
