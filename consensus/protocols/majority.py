@@ -43,7 +43,7 @@ from ..quorums.bitsets import CompiledQuorumSets
 from ..statements import Vote
 
 Snapshot = tuple[int, frozenset[tuple[NodeId, Vote]], frozenset[tuple[Digest, int]], Digest | None]
-"""Slot, first votes, voters of each value, decision."""
+"""A node's saved state: its slot, each node's first vote, each value's voters, its decision."""
 
 
 @dataclass(slots=True)
@@ -65,7 +65,7 @@ class MajorityNode:
         self._node = node
         self._trust = trust
         self._open: _Slot | None = None
-        """None before the first `Begin`. Each `Begin` replaces it, and slots only rise."""
+        """The open slot's state; None before the first `Begin`. Each one opens a higher slot."""
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
         """Process one input, and return the outputs for the shell in order.

@@ -1,4 +1,4 @@
-"""The ballots and counters to try, derived from the received statements.
+"""Selects the SCP ballots and counters worth testing, from the received statements.
 
 Other ballots cannot change the result, so a node need not try them.
 """

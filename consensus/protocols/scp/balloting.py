@@ -88,7 +88,7 @@ class Balloting:
         self._depth = 0
         """The number of nested calls of `_advance`."""
         self._moved = False
-        """Whether b has changed since step 9 was last tried."""
+        """Whether the ballot b has changed since `_catch_up` (step 9 of the paper) last ran."""
         self._quorum_at_counter = False
         """Whether a quorum has reached the counter of b."""
         self._timer_runs = False
@@ -434,7 +434,7 @@ class Balloting:
             self._advance(group.meaning)
 
     def _outputs(self) -> tuple[Output, ...]:
-        """The outputs of a step: this node's last statement, the timer and the decision."""
+        """Return a step's outputs: any unsent statement, timer change and new decision."""
         outputs: tuple[Output, ...] = ()
         # Without a ballot, a node counts its own statement but keeps it: others would reject it.
         if self._own is not self._last_sent and self._own is not None and self.b is not None:

@@ -91,7 +91,7 @@ class ScpNode:
         self._quorum_masks: dict[Digest, SliceMask] = dict(trust.masks)
         """By digest, the declared quorum sets and then the learned ones; they outlive slots."""
         self._open: _Slot | None = None
-        """None before the first `Begin`. Each `Begin` replaces it, and slots only rise."""
+        """The open slot's state; None before the first `Begin`. Each one opens a higher slot."""
 
     def step(self, event: AgreementInput, /) -> tuple[Output, ...]:
         """Process one input, and return the outputs for the shell in order.

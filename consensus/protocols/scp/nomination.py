@@ -59,7 +59,7 @@ class ParsedNomination:
 def build_nomination(
     slot: int, quorum_set: Digest, votes: frozenset[Digest], accepted: frozenset[Digest]
 ) -> Nominate:
-    """The statement of a node with these values; the same object for all such nodes."""
+    """Build a NOMINATE statement; nodes with equal values get the same cached object."""
     return Nominate(slot, quorum_set, tuple(sorted(votes)), tuple(sorted(accepted)))
 
 
@@ -278,7 +278,7 @@ class Nomination:
         return priority, value
 
     def _promote(self, parsed: ParsedNomination) -> None:
-        """Accept and confirm the values that a new statement may have completed."""
+        """Accept and confirm the values that a new nomination may have given enough support."""
         self._accept(parsed.votes)
         # This node votes for all that it accepts, but a statement need not.
         if not parsed.accepted <= parsed.votes:
@@ -325,7 +325,7 @@ class Nomination:
             self._promote(group.meaning)
 
     def _outputs(self) -> tuple[Output, ...]:
-        """The outputs of a step: this node's last statement, and the end of the rounds."""
+        """Return any unsent nomination, and cancel the timer once a value is confirmed."""
         outputs: tuple[Output, ...] = ()
         if self._own is not self._last_sent and self._own is not None:
             self._last_sent = self._own

@@ -1,4 +1,4 @@
-"""Sanity, order and contradictions of one node's statements in one slot.
+"""Validates and orders one node's SCP statements, and detects contradictions between them.
 
 A statement is *sane* if its fields are consistent with each other. It is *newer* if it replaces the
 sender's previous statement. Two statements *contradict* if no correct node signs both, which makes
@@ -38,7 +38,7 @@ _RANK = {Prepare: 0, Confirm: 1, Externalized: 2}
 
 
 def find_defect(statement: ScpStatement) -> str | None:
-    """Say which rule a statement breaks in itself, or None if it is sane."""
+    """Return why an SCP statement's fields are inconsistent, or None if it is well formed."""
     match statement:
         case Nominate():
             return _nominate_defect(statement)

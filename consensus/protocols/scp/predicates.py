@@ -64,7 +64,7 @@ class Pledge:
     """The ballots that the sender votes to prepare or accepts as prepared, unique and highest
     first."""
     boundaries: tuple[int, ...]
-    """Counters at which the set of nodes behind a commit may change."""
+    """The ballot counters at which the set of nodes that support a commit may change."""
     terms: Set[Hashable] = field(init=False)
     """The subjects of the quorum queries that this statement can cause: each of ``ballots``, and
     each (value, boundary)."""

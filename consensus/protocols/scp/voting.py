@@ -46,7 +46,7 @@ _SINGLETON = SliceMask(threshold=0, validators=0, inner_sets=(), blocking=1)
 """The quorum set {self} of each sender of EXTERNALIZE: satisfied wherever its sender is."""
 
 _UNLIMITED_SHORTFALL = 1 << 62
-"""More nodes than exist: the shortfall while no query was made."""
+"""The initial minimum of the nodes that a quorum query lacked; it exceeds any node count."""
 
 
 @dataclass(slots=True, eq=False)
@@ -68,9 +68,9 @@ class Group[StatementT: ScpStatement, ParsedT: ParsedStatement]:
     """The groups whose statement this one is known to follow legally, so that the step need not be
     checked again. None stands for a sender without an earlier statement."""
     quiet_version: int = -1
-    """The version of the tally in which all queries about this statement were false."""
+    """The `Tally` version at which all quorum queries about this statement were false."""
     quiet_until: int = 0
-    """The count of recorded statements up to which the queries about this one stay false."""
+    """The `Tally`'s statement count up to which quorum queries about this group stay false."""
 
 
 class Tally[StatementT: ScpStatement, ParsedT: ParsedStatement]:
@@ -100,7 +100,7 @@ class Tally[StatementT: ScpStatement, ParsedT: ParsedStatement]:
         """The groups by the `id` of their `Group.heard`, which avoids hashing a statement."""
         # The remaining fields only serve to skip queries: see `rest`.
         self._names_each_once = names_each_once(own)
-        """Whether one more node lowers the shortfall of a query by at most one."""
+        """Whether the quorum set names no node twice, so that one node adds at most one entry."""
         self._version = 0
         """A counter that rises whenever earlier results of queries become invalid."""
         self._recorded = 0
@@ -108,9 +108,9 @@ class Tally[StatementT: ScpStatement, ParsedT: ParsedStatement]:
         self._watched_version = -1
         """The version at the last `watch`."""
         self._unanswered = 0
-        """The number of queries since `watch` that were not found to be false."""
+        """The number of quorum queries since `watch` that were not found to be false."""
         self._least_shortfall = _UNLIMITED_SHORTFALL
-        """The smallest shortfall of the false queries since `watch`."""
+        """The fewest nodes that any false quorum query since `watch` lacked."""
 
     def group(self, statement: StatementT) -> Group[StatementT, ParsedT]:
         """The group of a statement: a new, empty one if no node's latest statement is equal."""
@@ -128,7 +128,7 @@ class Tally[StatementT: ScpStatement, ParsedT: ParsedStatement]:
         return Group(statement, self._read(statement), claim, statement)
 
     def record(self, node: NodeId, bit: int, group: Group[StatementT, ParsedT]) -> bool:
-        """Make a statement a node's latest; return whether a query may become true (see `rest`)."""
+        """Store a node's latest statement; return False if it cannot change any quorum query."""
         self._recorded += 1
         old = self.latest.get(node)
         self.latest[node] = group
@@ -160,7 +160,7 @@ class Tally[StatementT: ScpStatement, ParsedT: ParsedStatement]:
         self._claims[claim] = self._claims.get(claim, 0) | bit
 
     def _open(self, group: Group[StatementT, ParsedT]) -> None:
-        """Register a new group. If it causes new queries, invalidate the earlier results."""
+        """Register a new group of senders; if it causes new quorum queries, drop cached results."""
         terms = group.meaning.terms
         known = [other.meaning.terms for other in self.groups.values()]
         # If a single group has all the terms, the union need not be built.
@@ -246,24 +246,24 @@ class Tally[StatementT: ScpStatement, ParsedT: ParsedStatement]:
     # Skipping queries whose answer cannot have changed.
 
     def _note_shortfall(self, shortfall: int) -> bool:
-        """Return False for a query, and note the least number of nodes that it lacked."""
+        """Record how many nodes a failed quorum query lacked, and return False as its answer."""
         self._unanswered -= 1
         if shortfall < self._least_shortfall:
             self._least_shortfall = shortfall
         return False
 
     def changed(self) -> None:
-        """Invalidate earlier results: the node's own state changed, and with it the queries."""
+        """Invalidate cached quorum query results, because this node's state has changed."""
         self._version += 1
 
     def watch(self) -> None:
-        """Start to observe the queries that a new statement causes, until `rest`."""
+        """Start recording the quorum queries that a new statement causes, until `rest`."""
         self._watched_version = self._version
         self._unanswered = 0
         self._least_shortfall = _UNLIMITED_SHORTFALL
 
     def rest(self, group: Group[StatementT, ParsedT]) -> None:
-        """If all queries were false, note how long they stay false for statements of this group.
+        """If all quorum queries since `watch` failed, note how many equal statements to skip.
 
         Each message adds at most one node to any set of senders, and removing a node makes no query
         true.

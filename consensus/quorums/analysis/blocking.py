@@ -64,14 +64,14 @@ def minimum_blocking_set(
 
 @dataclass(frozen=True, slots=True)
 class _Search:
-    """The core of a network, and the useful choices from each class."""
+    """A search for minimal blocking sets, over the classes of interchangeable nodes in a core."""
 
     trust: TrustStructure
     """The components that contain a quorum."""
     quorums: Classes
-    """The choices from each class that a minimal quorum can make."""
+    """The subsets of each class of interchangeable nodes that a minimal quorum can have."""
     blockers: Classes
-    """The choices from each class that a minimal blocking set can make."""
+    """The subsets of each class of interchangeable nodes that a minimal blocking set can have."""
 
     @classmethod
     def of(cls, trust: TrustStructure) -> "_Search":
@@ -82,7 +82,7 @@ class _Search:
         return cls(trust, quorums, Classes(quorums.parts, takes))
 
     def masks(self, size_max: int | None, deadline: Deadline) -> Iterator[int]:
-        """One minimal blocking set of each orbit, up to a size.
+        """Yield the minimal blocking sets up to a size as bit masks, one per symmetric family.
 
         Raises:
             UndecidedError: The deadline expired.
@@ -140,7 +140,7 @@ class _Search:
             quorum = shrink_quorum(self.trust, self.quorums, surviving)
 
     def _undecided_classes(self, quorum: int, decided: int) -> int:
-        """All nodes of the undecided classes that have a node in the quorum."""
+        """Return the mask of the node classes that meet `quorum` and are not yet branched on."""
         mask = 0
         for part in self.blockers.parts:
             if part & quorum & ~decided:
@@ -161,7 +161,7 @@ class _Search:
         return blocking
 
     def _all_needed(self, chosen: int) -> bool:
-        """Whether each node chosen is the only one to hit some quorum."""
+        """Whether each chosen node is the only chosen member of some quorum, and so is needed."""
         rest = self.trust.members & ~chosen
         return all(
             closure(self.trust, rest | lowest_bit(part & chosen))
@@ -173,7 +173,7 @@ class _Search:
 def _useful_takes(
     trust: TrustStructure, part: int, thresholds: frozenset[int] | None
 ) -> tuple[int, ...]:
-    """The subsets of a class that a minimal blocking set can have.
+    """Return the subsets of some interchangeable nodes that a minimal blocking set can have.
 
     A useful subset is empty, or leaves one node fewer than one of the class's `thresholds`. These
     are None if the class shares a level with other entries; then every count may matter.

@@ -11,7 +11,7 @@ from .fbas import Level, TrustStructure, is_satisfied, named_nodes
 
 
 def each_once(level: Level) -> bool:
-    """Whether a level names every node at most once, at any depth."""
+    """Whether a quorum set names every node at most once, including its inner sets."""
     seen = 0
     for layer in level.layers:
         if seen & layer:
@@ -42,7 +42,7 @@ def missing_nodes_bound(demands: tuple[tuple[Level, int], ...], chosen: int) -> 
 
 
 def _missing(level: Level, chosen: int) -> int:
-    """A lower bound on the further nodes that satisfy a level together with ``chosen``."""
+    """Return a lower bound on the nodes that ``chosen`` lacks to satisfy a quorum set."""
     if is_satisfied(level, chosen):
         return 0
     validators = level.layers[0] if level.layers else 0  # bit mask of the directly named nodes

@@ -29,7 +29,7 @@ class ClosedForm:
 
 
 def flat(threshold: int, count: int) -> ClosedForm:
-    """The closed form if every node needs ``threshold`` of the same ``count`` nodes."""
+    """Return the smallest set sizes if every node needs ``threshold`` of the same ``count``."""
     splitting = None
     if threshold < count:
         splitting = max(0, 2 * threshold - count)
@@ -37,37 +37,40 @@ def flat(threshold: int, count: int) -> ClosedForm:
 
 
 def common_form(quorum_set: QuorumSet) -> ClosedForm:
-    """The closed form if the nodes of this quorum set all declare it, and it names each once."""
+    """Return the smallest set sizes if all nodes in a quorum set declare it and appear once."""
     ((level, _),) = Fbas(dict.fromkeys(nodes_of(quorum_set), quorum_set)).trust.demands
     return compute_closed_form(level)
 
 
 def compute_closed_form(level: Level) -> ClosedForm:
-    """The closed form of a cluster whose quorum set names each node once."""
+    """Return the smallest quorum, blocking and splitting sizes if all nodes share this quorum set.
+
+    The quorum set must name each node once.
+    """
     return ClosedForm(_quorum_size(level), _blocking_size(level), _splitting_size(level))
 
 
 def _quorum_size(level: Level) -> int:
-    """The fewest nodes that satisfy a level: its T cheapest entries."""
+    """The fewest nodes that satisfy a quorum set of threshold T: its T cheapest entries."""
     costs = _entry_costs(level, _quorum_size)
     return sum(costs[: level.threshold])
 
 
 def _blocking_size(level: Level) -> int:
-    """The fewest nodes that block a level: its n - T + 1 cheapest entries."""
+    """The fewest nodes that block a T-of-n quorum set: its n - T + 1 cheapest entries."""
     costs = _entry_costs(level, _blocking_size)
     return sum(costs[: len(costs) - level.threshold + 1])
 
 
 def _splitting_size(level: Level) -> int | None:
-    """The fewest nodes that split a level; None if it needs every node."""
+    """The fewest Byzantine nodes that can split a quorum set; None if it needs every node."""
     if _all_needed(level):
         return None
     return _overlap_size(level)
 
 
 def _overlap_size(level: Level) -> int:
-    """The fewest nodes in two slices: each has T of the n entries, so they share 2T - n."""
+    """The fewest nodes that two slices of a T-of-n quorum set share: 2T - n of its entries."""
     costs = _entry_costs(level, _overlap_size)
     return sum(costs[: max(0, 2 * level.threshold - len(costs))])
 
@@ -79,7 +82,7 @@ def _all_needed(level: Level) -> bool:
 
 
 def _entry_costs(level: Level, cost_of: Callable[[Level], int]) -> list[int]:
-    """The cost in nodes of each entry of a level, the cheapest first. A validator costs one."""
+    """The cost in nodes of each entry of a quorum set, cheapest first. A validator costs one."""
     validator_count = sum(map(int.bit_count, level.layers))
     inner_costs = [cost_of(inner) for inner in level.inner]
     return sorted([1] * validator_count + inner_costs)

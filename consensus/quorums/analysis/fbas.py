@@ -22,15 +22,15 @@ from ...errors import QuorumSetError
 from ..sets import QuorumSet
 
 _DEPTH_MAX = 64
-"""Levels of inner sets that can be compiled; far above what ``check_sane`` allows."""
+"""The deepest nesting of inner sets that can be compiled; far above what ``check_sane`` allows."""
 
 _PASSES_MAX = 100
-"""Full passes over the quorum sets before only those that may have changed are checked."""
+"""The passes of `closure` over all quorum sets, after which it rechecks only affected ones."""
 
 
 @dataclass(frozen=True, slots=True)
 class Level:
-    """A threshold over nodes and inner levels."""
+    """A quorum set or inner set, compiled to bit masks: a threshold over nodes and inner sets."""
 
     threshold: int
     """How many entries are needed; at most 0 is always satisfied."""
@@ -41,10 +41,10 @@ class Level:
 
 
 ALWAYS = Level(0, (), ())
-"""Satisfied by the empty set."""
+"""The quorum set that every set of nodes satisfies, even the empty one."""
 
 NEVER = Level(1, (), ())
-"""Satisfied by no set."""
+"""The quorum set that no set of nodes satisfies."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,7 +238,7 @@ def is_satisfied(level: Level, members: int) -> bool:
 
 
 def closure(trust: TrustStructure, pool: int, helpers: int = 0) -> int:
-    """The greatest quorum inside ``pool``, possibly empty; ``helpers`` are deleted."""
+    """Return the largest quorum inside ``pool``, or 0; ``helpers`` agree with everyone."""
     for _ in range(_PASSES_MAX):
         satisfied = 0
         for level, owners in trust.demands:

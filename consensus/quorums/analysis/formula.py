@@ -114,12 +114,12 @@ class Clauses:
 
 @dataclass(frozen=True, slots=True)
 class Split:
-    """The formula for two quorums, and the numbers in it."""
+    """A SAT formula for two quorums that share no honest node, with its counting variables."""
 
     clauses: Clauses
     """The formula."""
     parts: tuple[int, ...]
-    """The mask of each class, cut to two nodes if no quorum set names the class."""
+    """The mask of each class of interchangeable nodes; only two nodes if no quorum set names it."""
     sides: tuple[tuple[Unary, ...], tuple[Unary, ...]]
     """For each quorum and class, the number of nodes that support it."""
     liars: tuple[Unary, ...]
@@ -161,7 +161,10 @@ def split_formula(trust: TrustStructure, *, lies: bool) -> Split:
 
 
 def _require_room(clauses: Clauses, one: Unary, other: Unary, both: Unary) -> None:
-    """Require of one class that the nodes in both quorums are Byzantine: p + s - d <= n."""
+    """Add clauses by which the nodes of a class that support both quorums are Byzantine.
+
+    With the counts p (`one`), s (`other`) and d (`both`) among n nodes, that is p + s - d <= n.
+    """
     size = len(one)
     # A Byzantine node supports both quorums: d <= p and d <= s.
     for index, is_byzantine in enumerate(both):
@@ -177,9 +180,10 @@ def _require_room(clauses: Clauses, one: Unary, other: Unary, both: Unary) -> No
 
 
 def _order_quorums(clauses: Clauses, first: tuple[Unary, ...], second: tuple[Unary, ...]) -> None:
-    """Require that the first quorum has more of the first class in which the two differ.
+    """Add clauses that break the symmetry between the two quorums, by ordering their counts.
 
-    The order of the two quorums is arbitrary; fixing it halves the search, often more.
+    In the first class of nodes where the counts differ, the first quorum must have more. The order
+    is arbitrary; fixing it halves the search, often more.
     """
     unless_different: list[int] = []  # the negation of "equal so far"; empty at the start
     for first_count, second_count in zip(first, second, strict=True):
@@ -200,7 +204,7 @@ def _require_quorum(
     side: tuple[Unary, ...],
     liars: tuple[Unary, ...],
 ) -> None:
-    """Require that one side has an honest member, and a slice of each member that needs one."""
+    """Add clauses that make one side a quorum: an honest member, and all the slices needed."""
     conditions_by_level: dict[Level, list[int]] = {}
     honest_members: Clause = []
     for part, supporters, byzantine_count in zip(parts, side, liars, strict=True):
@@ -234,7 +238,7 @@ def _encode_level(
     side: tuple[Unary, ...],
     conditions_by_level: dict[Level, list[int]],
 ) -> list[int]:
-    """A list of one variable that implies that a side satisfies a level; empty if every set does.
+    """Return [v], where v implies that a side satisfies a quorum set; [] if every set does.
 
     The result is kept in `conditions_by_level`, so that equal levels are encoded once.
     """

@@ -118,7 +118,7 @@ class _Search:
                 stack.extend((*counts, count) for count in range(len(rest[0]) + 1))
 
     def _union(self, counts: tuple[int, ...]) -> int:
-        """The nodes of the first groups of each class, by the given counts."""
+        """Return the mask of the nodes in the first `counts[i]` groups of each class i."""
         mask = 0
         for count, names in zip(counts, self._classes, strict=False):
             for name in names[:count]:

@@ -40,7 +40,7 @@ class Classes:
 
     @classmethod
     def of(cls, trust: TrustStructure) -> "Classes":
-        """The classes of these members."""
+        """Divide a network's members into classes of interchangeable nodes."""
         parts = find_symmetry_classes(trust)
         takes = (
             tuple(prefix(part, count) for count in counts)
@@ -88,7 +88,7 @@ def minimum_quorum(fbas: Fbas, deadline: Deadline = never) -> Minimum:
 def minimal_quorum_masks(
     trust: TrustStructure, classes: Classes, deadline: Deadline, size_max: int | None = None
 ) -> Iterator[int]:
-    """One minimal quorum of each orbit, up to a size.
+    """Yield the minimal quorums up to a size as bit masks, one per symmetric family.
 
     Raises:
         UndecidedError: The deadline expired.
@@ -150,7 +150,7 @@ def shrink_quorum(trust: TrustStructure, classes: Classes, pool: int) -> int:
 def next_class(
     trust: TrustStructure, classes: Classes, chosen: int, available: int, decided: int
 ) -> int | None:
-    """The index of the class to decide next; None if no available node is undecided.
+    """Choose the class of nodes to branch on next; None if no available node is undecided.
 
     It is a class that a chosen node needs, or at the start the one that most nodes name.
     """

@@ -43,5 +43,5 @@ def find_sides(trust: TrustStructure, byzantine: int, deadline: Deadline = never
 
 
 def _binds_liars(trust: TrustStructure) -> bool:
-    """Whether fixed quorum sets restrict Byzantine nodes; one that all nodes share does not."""
+    """Whether fixed quorum sets limit Byzantine nodes; a single set shared by all does not."""
     return trust.has_fixed_sets and any(owners != trust.members for _, owners in trust.demands)

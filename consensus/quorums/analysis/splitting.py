@@ -133,7 +133,7 @@ def _pick_pair(first: int, second: int) -> int:
 def _minimal_splitting_masks(
     trust: TrustStructure, classes: Classes, size_max: int | None, deadline: Deadline
 ) -> Iterator[int]:
-    """One minimal splitting set of each orbit, up to a size.
+    """Yield the minimal splitting sets up to a size as bit masks, one per symmetric family.
 
     Raises:
         UndecidedError: The deadline expired.
@@ -219,7 +219,7 @@ def _candidates(trust: TrustStructure) -> Classes:
 
 
 def _useful_takes(part: int, thresholds: frozenset[int] | None) -> tuple[int, ...]:
-    """The subsets of a class that a minimal splitting set can have.
+    """Return the subsets of some interchangeable nodes that a minimal splitting set can have.
 
     Suppose that the two quorums need s and t of the class's n nodes, both among its `thresholds`.
     If the second has no honest node of the class, t nodes must be Byzantine. If both have honest

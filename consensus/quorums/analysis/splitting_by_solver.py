@@ -22,7 +22,7 @@ _CP_SAT_FROM_SIZE = 4
 
 
 def splitting_by_sat(trust: TrustStructure, deadline: Deadline) -> Iterator[int]:
-    """One minimal splitting set of each orbit.
+    """Yield the minimal splitting sets as bit masks, one per symmetric family, by a SAT solver.
 
     Raises:
         UndecidedError: The deadline expired.
@@ -105,7 +105,7 @@ def _improve(split: Split, liars: list[int], best: int, deadline: Deadline) -> i
 
 
 def _shrink(solver: Sat, split: Split, counts: list[int], deadline: Deadline) -> list[int]:
-    """Reduce the Byzantine nodes of every class, until none can be spared."""
+    """Lower a splitting set's count of Byzantine nodes in each class, until it is minimal."""
     for index in range(len(counts)):
         while counts[index]:
             fewer = [*counts[:index], counts[index] - 1, *counts[index + 1 :]]

@@ -140,7 +140,7 @@ def _levels(trust: TrustStructure) -> Iterator[Level]:
 
 
 def prefix(part: int, count: int) -> int:
-    """The first ``count`` nodes of a class."""
+    """Return the mask of the lowest ``count`` set bits of ``part``."""
     mask = 0
     for _ in range(count):
         low = part & -part
@@ -150,7 +150,7 @@ def prefix(part: int, count: int) -> int:
 
 
 def orbit_of(fbas: Fbas, classes: tuple[int, ...], mask: int) -> Orbit:
-    """The orbit of a set."""
+    """Return the family of sets that equal ``mask`` up to exchanging interchangeable nodes."""
     choices = []
     for part in classes:
         if part & mask:

@@ -1,4 +1,4 @@
-"""Quorums that can decide without convincing every node.
+"""Finds quorums whose certificate some node would refuse, as it contains none of its slices.
 
 A certificate convinces a node only if its quorum contains a slice of that node. Under one common
 quorum set every quorum does. It suffices to try the minimal quorums, one of each orbit.
