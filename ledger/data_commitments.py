@@ -25,7 +25,8 @@ from .format.notice import RollBackNotice
 from .models import AcceptedModel
 
 UNLEARNING: Final = "tclearn: unlearning"
-"""The reason of a rollback to the last model before a block of its author."""
+"""The `reason` of a rollback that unlearns one of its author's data blocks, by restoring the last
+model from before that block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,14 +44,14 @@ class RecordedBlock:
 
 @dataclass(frozen=True, slots=True)
 class DataCommitmentState:
-    """The data of a coalition, as far as its chain knows them."""
+    """The data blocks that a chain has recorded, and the votes to add blocks to the shared set."""
 
     hospitals: Mapping[NodeId, tuple[RecordedBlock, ...]]
     """The blocks that each hospital may train on, in order."""
     global_set: tuple[RecordedBlock, ...]
-    """The blocks of G, in order."""
+    """The data blocks of the shared validation set, in order."""
     votes: Mapping[NodeId, tuple[DataBlock, ...]]
-    """The blocks that each hospital last voted to add to G."""
+    """The data blocks that each hospital last voted to add to the shared validation set."""
 
     @property
     def row_counts(self) -> Mapping[NodeId, int]:
@@ -74,7 +75,7 @@ def initial_data_commitments(
 
 
 def check_data_statement(holdings: DataCommitmentState | None, entry: UpdateEntry) -> None:
-    """Check that an update continues its author's blocks, and has only rounded counts.
+    """Check that an update's new data blocks are numbered in sequence, and counts are rounded.
 
     Raises:
         Violation: ``BAD_DATA``.
@@ -154,7 +155,7 @@ def data_commitments_after(
 def _rewind(
     blocks: Sequence[RecordedBlock], model: AcceptedModel, next_round: int
 ) -> tuple[RecordedBlock, ...]:
-    """Note that training with the blocks recorded since `model` starts again from that model."""
+    """After a rollback to `model`, make it the starting point of the data blocks added since."""
     rewound = []
     for recorded in blocks:
         if recorded.before.height >= model.height:
@@ -167,7 +168,7 @@ def _rewind(
 def _elect_block(
     number: int, votes: Mapping[NodeId, Sequence[DataBlock]], trust: Mapping[NodeId, QuorumSet]
 ) -> DataBlock | None:
-    """The block of G with this number for which a quorum of the members has voted."""
+    """Find the shared validation set's data block `number`, if a quorum has voted for one."""
     voters: dict[DataBlock, set[NodeId]] = {}
     for node in sorted(votes.keys() & trust.keys()):
         for block in votes[node]:

@@ -13,7 +13,10 @@ class LedgerError(Error):
 
 
 class MachineError(Error):
-    """This machine cannot read any file now. Not a `LedgerError`, so it never becomes a finding."""
+    """A read failed because of this machine, for example for lack of file handles.
+
+    It is not a `LedgerError`, so it never becomes a finding.
+    """
 
 
 class StoreError(LedgerError):

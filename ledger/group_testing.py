@@ -44,7 +44,9 @@ def draw_groups(
 
 @lru_cache(64)
 def design(count: int, colluders: int, suspects_max: int) -> Matrix:
-    """Return the safe design with the smallest cells for `count` authors; empty if there is none.
+    """Choose which groups of `count` authors to sum, so that no single update is revealed.
+
+    The design with the smallest cells is returned, or an empty one if none is safe.
 
     A design has a row for each group, with a 1 for each author in it. `draw_groups` describes the
     other arguments.
@@ -88,7 +90,7 @@ def _search_fewest(sums: Matrix, authors: Sequence[int]) -> int:
 
 
 def _eliminate(row: Sequence[int], pivot: Sequence[int], author: int) -> tuple[int, ...]:
-    """The combination of two rows without an author, scaled so that multiples are equal."""
+    """Eliminate an author's column from `row` with `pivot`, and normalise the result."""
     combined = [a * pivot[author] - b * row[author] for a, b in zip(row, pivot, strict=True)]
     sign = -1 if next(filter(None, combined), 0) < 0 else 1
     divisor = sign * (gcd(*combined) or 1)

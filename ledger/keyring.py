@@ -31,7 +31,7 @@ from .storage.frames import StoredRecord, TornTail
 
 
 def follow(records: Iterable[StoredRecord | TornTail]) -> Iterator[tuple[ChainState, "Keyring"]]:
-    """Yield the chain after each block of a replica, and whose keys count on it.
+    """Yield the chain state and the trusted keys after each block of a replica.
 
     Stops at the first record that is damaged or breaks a rule; an audit reports the cause. Every
     step yields the same `Keyring`, which is updated in place.
@@ -83,7 +83,7 @@ class Keyring:
         self._are_members_unknown = False
 
     def follow(self, block: Block, value: Digest, history: tuple[Membership, ...]) -> None:
-        """Take in the next block of the chain.
+        """Advance to the next block, and adopt its change of members if a quorum signed it.
 
         Args:
             value: The core hash of the block.
@@ -119,7 +119,7 @@ class Keyring:
         return self._founders.genesis
 
     def seal_context_at(self, slot: int) -> SealContext:
-        """The context that verifies the seal of a slot, at most the one after the last block."""
+        """The keys for verifying the seal of a slot, up to the one after the last block."""
         return replace(self._founders, members=membership_at(self.history, slot))
 
     @property
@@ -130,7 +130,7 @@ class Keyring:
         return self._is_head_certified
 
     def convinces(self, node: NodeId) -> bool:
-        """Whether a quorum that a member trusts has signed the last block."""
+        """Whether the votes for the last block satisfy the quorum set of `node`."""
         quorum_sets = self._head_context.members.quorum_sets
         if self._are_members_unknown or node not in quorum_sets:
             return False

@@ -41,9 +41,9 @@ class Roster:
     nodes: frozenset[NodeId]
     """Members that are not excluded and hold the keys of the epoch."""
     threshold: int
-    """The fewest authors of a sum, except that of a group: a quorum."""
+    """The minimum number of updates in a sum, which is a quorum. A tested group may be smaller."""
     colluders: int
-    """f: the number of members less a quorum."""
+    """f: the number of colluders to withstand, which is the number of members minus a quorum."""
     seed: Digest
     """The seed from which the groups are drawn: the chain id."""
 
@@ -85,7 +85,7 @@ class Search:
         return node not in self.suspects
 
     def authors_min(self, threshold: int) -> int:
-        """The fewest authors of the next sum: a whole group, or else the threshold."""
+        """The minimum number of updates in the next sum: the tested group, or `threshold`."""
         if not self.groups:
             return threshold
         return len(self.groups[0])

@@ -52,7 +52,7 @@ def read_update_weights(file: bytes, authors: Sequence[NodeId]) -> UpdateWeights
 
 
 def find_sole_author(weights: UpdateWeights) -> NodeId | None:
-    """The author whose update alone has made a step, as under Krum; None if there is none."""
+    """The only author with a nonzero aggregation weight, as under Krum; otherwise None."""
     authors = [author for author, weight in weights.items() if weight]
     return authors[0] if len(authors) == 1 else None
 

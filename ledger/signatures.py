@@ -124,7 +124,7 @@ class SignatureVerifier:
 
 
 def _signed_content(check: SignatureCheck) -> tuple[PublicKey, str, Sequence[Value]]:
-    """All that the validity of a signature depends on; cheaper to compare than to encode."""
+    """The key, label and fields of a signature check; comparing them is cheaper than encoding."""
     return check.key, check.label, check.fields
 
 

@@ -27,8 +27,8 @@ _VARIANCE_UNIT_MIN: Final = 0.1
 """Added to a variance before dividing by it, so that a tiny one cannot inflate a change."""
 _FLOAT32_EPSILON: Final = 2**-23
 _MARGIN: Final = 1e-6
-"""The relative amount by which a length here may exceed a validator's, which subtracts in
-float32."""
+"""The relative amount by which a length computed here may exceed that of a validator, which
+subtracts in float32."""
 _CHUNK_BYTES: Final = 2**16
 _UNBIASED: Final = re.compile(r"unbiased/n=(\d+)/clip=(0x[01]\.[0-9a-f]+p[+-]\d{1,3})/bound=\d+")
 
@@ -49,7 +49,9 @@ class LongStep:
 def find_long_step(
     genesis: Genesis, round_number: int, base_file: bytes, file: bytes
 ) -> LongStep | None:
-    """The part of a round's step that exceeds its limit by more than rounding, if there is one.
+    """Check a model's distance from its base against the step limit, allowing for rounding.
+
+    Returns the part of the model that exceeds its limit, or None.
 
     Raises:
         TensorFileError: A file is not strict safetensors.
@@ -100,7 +102,7 @@ def _list_layout(model: Iterable[TensorEntry]) -> list[tuple[str, str, tuple[int
 
 
 def _find_statistics(names: Set[str]) -> set[str]:
-    """The names of running statistics, of which a layer has either both or none."""
+    """Find the tensors that are running statistics: a layer's mean and log-variance, if both."""
     statistics: set[str] = set()
     for name in names:
         layer, dot, _ = name.rpartition(".")
@@ -125,7 +127,7 @@ def _measure_variance_change(old_log: float, new_log: float) -> float:
 
 
 def _bound_rounding(base: Sequence[TensorEntry], rule: NormRule | None) -> float:
-    """The most by which rounding lengthens an honest step from a model."""
+    """An upper bound on how much float32 rounding and quantisation lengthen an honest step."""
     norm = math.hypot(*(math.hypot(*chunk) for chunk in _read_chunks(base)))
     float_error = _FLOAT32_EPSILON * norm
     if rule is None or (quantiser := _UNBIASED.fullmatch(rule.quantiser)) is None:

@@ -46,7 +46,7 @@ def list_damage(replicas: Sequence[ReplicaAudit], findings: Sequence[Finding]) -
 
 
 def _is_prefix_of_another(replica: ReplicaAudit, replicas: Sequence[ReplicaAudit]) -> bool:
-    """Whether a replica only ends early; otherwise it is on a branch of its own."""
+    """Whether a replica merely ends early: it is empty, or a longer one has its last block."""
     if replica.state is None:
         return True
     head = replica.state.head
@@ -76,7 +76,7 @@ def _locate_damage(replica: ReplicaAudit, findings: Sequence[Finding]) -> Damage
 
 
 def list_branches(chains: Chains, damaged: Sequence[Damage]) -> list[Branch]:
-    """Group the undamaged replicas by their blocks, the main chain and its longest ones first."""
+    """Group the undamaged replicas into branches: the main chain's first, and longest first."""
     names = {damage.replica for damage in damaged}
     main = chains.main
     branches: list[Branch] = []
@@ -93,7 +93,7 @@ def list_branches(chains: Chains, damaged: Sequence[Damage]) -> list[Branch]:
 
 
 def _group_by_blocks(replicas: Sequence[ReplicaAudit]) -> list[list[ReplicaAudit]]:
-    """Put each replica into the group of the first longer one that it does not contradict."""
+    """Group the replicas that agree: each joins the first group that has its last block."""
     groups: list[list[ReplicaAudit]] = []
     for replica in sorted(replicas, key=lambda replica: replica.block_count, reverse=True):
         head = replica.core_hash(replica.block_count - 1)
@@ -117,7 +117,9 @@ class _Ancestor(NamedTuple):
 def trace_model(
     chains: Chains, findings: Sequence[Finding], blobs: BlobStore | None = None
 ) -> ModelOrigin | None:
-    """The origin of the last certified model; None if another could claim its place.
+    """Find the last certified model, and the hospitals that contributed to it.
+
+    Returns None after a fork, or unless exactly one chain is certified.
 
     With `blobs`, the origin also has the weights that the model files state.
     """

@@ -19,7 +19,7 @@ def is_only_misconduct(report: AuditReport) -> bool:
 
 
 def is_intact(report: AuditReport) -> bool:
-    """Whether the whole ledger was checked and is unaltered; it may still convict hospitals."""
+    """Whether the whole ledger was checked and is unaltered, even if hospitals are convicted."""
     if not is_only_misconduct(report):
         return report.judgement is Judgement.VALID
     return not report.gaps and all(copy.judgement is Judgement.VALID for copy in report.replicas)

@@ -68,7 +68,7 @@ class Chain:
         return None
 
     def _histories(self, slot: int) -> Iterator[Sequence[Membership]]:
-        """Yield each distinct membership history up to a slot.
+        """Yield each distinct membership history up to a slot, from the certified replicas.
 
         A replica that ends before the slot does not know later key changes. If all replicas end
         earlier, the longest ones are used.
@@ -95,7 +95,8 @@ class ConvictionScope:
     anchored: Digest | None = None
     """The genesis that an anchor names: no other chain counts."""
     withheld: set[NodeId] = field(default_factory=set)
-    """The hospitals that would be convicted, or cleared, if an anchor named the chain."""
+    """The hospitals whose conviction is withheld, because only an anchor could tell whether the
+    chain with the evidence is the coalition's."""
 
     def convicts(self, chain_id: Digest, node: NodeId) -> bool:
         """Whether a chain may convict a hospital.
@@ -118,7 +119,7 @@ class ConvictionScope:
 
 @dataclass(frozen=True, slots=True)
 class Chains:
-    """The chains of an audit."""
+    """The replicas of an audit, grouped into chains by their genesis and launch."""
 
     by_id: Mapping[Digest, Chain]
     """The chains, by launch id: two runs of one scenario are never compared."""
@@ -129,7 +130,7 @@ class Chains:
 
     @property
     def main(self) -> Chain | None:
-        """The chain to show: the one on which the most of its members have their own replica.
+        """The chain to report: the one to which the most of its members' replicas belong.
 
         With an anchor, only chains with its genesis qualify. This choice convicts no hospital.
         """

@@ -96,7 +96,10 @@ def _locate(replica: ReplicaAudit, damage: Damage, sound: Sequence[ReplicaAudit]
 def _find_removal(
     replica: ReplicaAudit, kept: ReplicaAudit
 ) -> tuple[int, tuple[NodeId, ...]] | None:
-    """The first height at which a replica lacks verdicts of its kept copy, and their signers."""
+    """Find the first block that lacks verdicts which an external copy of the replica has.
+
+    Returns the block's height and the signers of the missing verdicts, or None.
+    """
     pairs = zip(read_payloads(replica.directory), read_payloads(kept.directory), strict=False)
     for height, pair in enumerate(islice(pairs, _count_shared(replica, kept))):
         seals = (decode_block(payload)[0].seal for payload in pair)
@@ -120,7 +123,7 @@ def _count_shared(first: ReplicaAudit, second: ReplicaAudit) -> int:
 def _list_peers(
     replica: ReplicaAudit, height: int, sound: Sequence[ReplicaAudit]
 ) -> list[ReplicaAudit]:
-    """The sound replicas that reach a height, and have the same blocks as this one before it."""
+    """The undamaged replicas that have a block at `height`, and match `replica` below it."""
     longer = (other for other in sound if other.block_count > height)
     return [other for other in longer if _count_shared(replica, other) >= height]
 
@@ -138,7 +141,7 @@ def _compare(
     sound: Sequence[ReplicaAudit],
     read: _ReadBlock,
 ) -> Change:
-    """Add what the replica holds at the height of its change, and what the others hold."""
+    """Add to `change` the damaged replica's block, its forgeries, and the original block."""
     peers = _list_peers(replica, height, sound)
     block = read(replica, height)
     if block is not None:
@@ -209,7 +212,7 @@ def list_model_changes(
 
 
 def _place_models(replica: ReplicaAudit) -> dict[Digest, ModelPlace]:
-    """By model file, the first block that names it."""
+    """Map each model file to the height and type of the first block that refers to it."""
     places: dict[Digest, ModelPlace] = {}
     with suppress(LedgerError):  # it was readable a moment ago
         for record in islice(read_records(replica.directory), replica.block_count):

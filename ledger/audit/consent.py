@@ -67,7 +67,10 @@ class _Commitment:
 
 
 def check_consent(run: Path, replica: Path) -> ConsentCheck:
-    """Open the newest commitment of each hospital on a replica whose signatures were verified."""
+    """Count the withdrawn patients in each hospital's newest commitment to its training data.
+
+    The signatures of `replica` must have been verified already.
+    """
     result = ConsentCheck(not_ruled_out=list(NEED_DATA))
     newest = _newest_commitments(replica)
     opened: list[RecordList] = []
@@ -105,7 +108,7 @@ def salt_caveat(blocks: FirstBlocks) -> str:
 
 
 def _read_records_behind(commitment: _Commitment, file: Path) -> RecordList:
-    """Read the list of records that should open a commitment.
+    """Read a hospital's private list of the records and salts behind a commitment.
 
     Raises:
         StoreError: The list is missing, unreadable or of another round.

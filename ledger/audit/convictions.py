@@ -46,7 +46,7 @@ class Convictions:
     recorded: tuple[RecordedFault, ...]
     """The hospitals that the run's own evidence convicts, once for each rule."""
     excluded: tuple[Exclusion, ...]
-    """The other hospitals that evidence blocks exclude."""
+    """The hospitals that evidence blocks exclude, but that no available evidence convicts."""
     evidence: Mapping[str, Evidence]
     """The self-contained evidence of the findings, by `Finding.evidence`."""
     forked: bool
@@ -54,7 +54,8 @@ class Convictions:
     doubts: Sequence[str]
     """Messages about the evidence that could not be checked."""
     notes: Sequence[str]
-    """Messages about other open points, which don't make the audit incomplete."""
+    """Messages about limits of the convictions which, unlike `doubts`, don't make the audit
+    incomplete."""
 
     @property
     def names(self) -> frozenset[str]:
@@ -125,7 +126,7 @@ def collect_convictions(subject: AuditTarget, scan: ReplicaScan, level: Level) -
 
 
 def _limit_culprits(fork: Fork, chains: Chains) -> Fork:
-    """The fork without the culprits that its chain may not convict."""
+    """Remove from a fork's culprits those that its chain may not convict (`ConvictionScope`)."""
     finding = fork.finding
     if finding.conviction is None:
         return fork

@@ -1,4 +1,4 @@
-"""Completeness of an audit: which replicas are present, and what covers their records.
+"""Reports what an audit could not check, such as missing replicas or uncovered blocks.
 
 A replica cannot show what was removed from it. The chain names the replicas that must exist. A
 checkpoint, an anchor or a policy fixes a log up to its size. Every remaining gap is reported.
@@ -75,7 +75,7 @@ FORGERY_LIMITS: Mapping[str, str] = {
     _SEED_KEYS: "Whoever ran the simulation, or guesses its seed, could forge any signature.",
     _OPERATOR_KEYS: "Whoever ran the simulation could have forged any signature.",
 }
-"""A short form of the caveats on who has the keys."""
+"""By caveat, a short form of the warning that whoever ran the simulation has all keys."""
 GENERAL_LIMITS = frozenset({*FORGERY_LIMITS, describe_stated(ALL_RESULTS)})
 """The caveats that say nothing about a particular ledger."""
 USUAL_LIMITS: Mapping[str, str] = {
@@ -109,7 +109,7 @@ def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ..
 def measure_coverage(
     replica: ReplicaAudit, level: Level, anchor: Anchor | None, policy: Policy | None
 ) -> Coverage:
-    """The number of a replica's blocks that each source covers; a contradiction is a finding."""
+    """Count how many of a replica's blocks its checkpoint, the anchor and the policy cover."""
     if level < Level.L1:
         return Coverage()
     checkpoint_size = replica.signed_size
@@ -256,7 +256,7 @@ def _name_replicas(names: Sequence[str], total: int) -> str:
 
 
 def _report_few_witnesses(replicas: Sequence[ReplicaAudit], level: Level) -> Iterator[str]:
-    """Name the witnesses if they are only some members, and the logs that too few have cosigned.
+    """Yield caveats if only some members are witnesses, or too few have cosigned a log.
 
     That changes no verdict: witnesses may be offline, and an owner cannot make them sign.
     """

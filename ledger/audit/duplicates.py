@@ -13,7 +13,7 @@ from .target import AuditTarget
 
 
 def list_differing_duplicates(target: AuditTarget) -> Iterator[Path]:
-    """Yield the second copies in a run that hold another log which their owner has signed.
+    """Yield the duplicate replica folders that hold a different, validly signed log.
 
     The others are passed over: anybody can leave a backup or a damaged copy there.
     """

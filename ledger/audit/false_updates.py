@@ -21,7 +21,7 @@ from .finding import Finding
 from .replica import FINDING_COUNT_MAX, ReplicaAudit
 
 InvalidProof = Callable[[UpdateEntry], bytes | None]
-"""Gives the proof file of an update, if level L3 has found it invalid."""
+"""A function that returns an update's proof file if level L3 found it invalid, or else None."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class _StoredUpdate:
 
 
 class FalseUpdates:
-    """Compares the updates in the blocks of all replicas, height by height."""
+    """Finds authors with two updates for one slot, or an invalid proof, in all replicas."""
 
     def __init__(self, verify: Verify, invalid_proof: InvalidProof) -> None:
         self.by_culprit: dict[tuple[Digest, NodeId], list[Accusation]] = {}

@@ -18,7 +18,7 @@ from .replica import FINDING_COUNT_MAX, ReplicaAudit
 
 
 class FalseVerdicts:
-    """Reads the verdicts in the seals of all replicas."""
+    """Collects accusations for the verdicts that contradict their own scores, in all replicas."""
 
     def __init__(self, verify: Verify) -> None:
         self._verify = verify

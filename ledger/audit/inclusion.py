@@ -88,7 +88,7 @@ def check_anchored_record(payload: bytes, proof: LogProofFile, anchor: Anchor) -
 
 
 def _read_record(payload: bytes, proof: LogProofFile, trusted_id: Digest) -> ProvenRecord:
-    """What a record and its proof claim, if they agree on the height, and name this chain."""
+    """Decode a record, and check that its proof has its height and that the chain is trusted."""
     block, value = decode_block(payload)
     checkpoint, height = proof.note.checkpoint, block.core.height
     chain_id = block.core.chain if height else value

@@ -24,7 +24,7 @@ from .replica import ReplicaAudit
 
 @dataclass(slots=True)
 class LongSteps:
-    """Measures the step of each accepted model once, however many replicas have it."""
+    """Finds accepted models that exceed the step limit, measuring each block only once."""
 
     root: Path
     """The run; files are named relative to it."""
@@ -42,7 +42,7 @@ class LongSteps:
             self._findings[block_key] = self._measure(block, state)
 
     def list_findings(self, chain: Chain) -> Iterator[Finding]:
-        """Yield the long steps of a chain, after all its signatures were verified."""
+        """Yield the findings about steps over the limit, once all signatures are verified."""
         for (height, core_hash), finding in self._findings.items():
             # One member could write any block into its replica, and name an honest leader in it.
             seals = (_has_valid_seal(replica, height, core_hash) for replica in chain.replicas)
@@ -71,7 +71,7 @@ class LongSteps:
 
 
 def _has_valid_seal(replica: ReplicaAudit, height: int, core_hash: Digest) -> bool:
-    """Whether a replica has a block, and no finding about signatures up to it."""
+    """Whether a replica has this block, and no finding about signatures up to its height."""
     for finding in replica.findings:
         if finding.level == "L2" and (finding.height or 0) <= height:
             return False

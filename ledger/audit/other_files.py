@@ -58,7 +58,7 @@ def find_renamed_segments(
 
 
 def _read_first_core(path: Path) -> Core | None:
-    """The core of a file's first record, if it begins with one."""
+    """Decode the core of the first block in a file; None if it does not begin with a block."""
     with suppress(StoreError, Violation):
         for record in read_frames(path):
             if not isinstance(record, StoredRecord):

@@ -23,7 +23,7 @@ from .cosigned import is_signed_by
 
 
 def identify_replica(directory: Path) -> str:
-    """The name under which a run, its anchor and its audit know the replica in a folder.
+    """Return the name of the replica in a folder, as the run, anchors and the audit use it.
 
     If no checkpoint names an owner, this is the name of the folder.
     """
@@ -43,7 +43,7 @@ def identify_replica(directory: Path) -> str:
 
 
 def find_owner(directory: Path) -> NodeId | None:
-    """The owner of a replica by its newest checkpoint; None if that names nobody."""
+    """Return the hospital whose replica a folder holds; None if no checkpoint names one."""
     checkpoint = _read_checkpoint(directory)
     origin = checkpoint.partition(b"\n")[0].decode(errors="replace")
     _, slash, name = origin.rstrip().rpartition("/")
@@ -106,7 +106,7 @@ def _read_last_state(directory: Path) -> ChainState | None:
 def _has_signed_records(
     node: NodeId, checkpoint: bytes, directory: Path, state: ChainState
 ) -> bool:
-    """Whether a hospital has signed a checkpoint, and that covers the records of this folder."""
+    """Whether `node` has signed the checkpoint, and its root matches this folder's records."""
     try:
         note = parse_note(checkpoint)
     except LedgerError:

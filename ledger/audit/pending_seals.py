@@ -1,4 +1,4 @@
-"""The seals of a replica whose signatures are being verified while the reading goes on."""
+"""Verifies the signatures of a replica's seals in the background, while reading continues."""
 
 from collections import deque
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Tells a file that the auditor may not read from a damaged one; it leaves an audit incomplete."""
+"""Tells files without read permission from damaged ones; they only make an audit incomplete."""
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -32,7 +32,7 @@ def is_only_denied(run: Path, replica: ReplicaAudit) -> bool:
 
 
 def excuse_denied(run: Path, replicas: Sequence[ReplicaAudit]) -> list[Finding]:
-    """Take back and return the findings of replicas whose only fault is a missing permission."""
+    """Remove and return the findings of replicas whose only problem is a missing permission."""
     excused = []
     for replica in replicas:
         if is_only_denied(run, replica):

@@ -16,7 +16,7 @@ from ..errors import Violation
 
 @dataclass(frozen=True, slots=True)
 class KnownRoot:
-    """A root that was recorded earlier."""
+    """A Merkle root of a replica's log that was recorded earlier; also called a *pin*."""
 
     size: int
     """The number of records that the root covers."""
@@ -49,7 +49,7 @@ class KnownRoots:
         self._pending = sorted(pins, key=lambda pin: pin.size, reverse=True)
         """The roots that were not compared yet; the next one is last."""
         self.matched_size = 0
-        """The size of the last root that fitted, before the first one that did not."""
+        """The log's size at the last known root that matched, before the first one that did not."""
         self._has_differed = False
         """Whether any root has differed. From then on, `matched_size` stays as it is."""
 

@@ -86,7 +86,7 @@ def _is_unfinished(run: Path) -> bool:
 
 
 def _is_whole_up_to(barrier: Barrier, sizes: Mapping[str, int], replica: ReplicaAudit) -> bool:
-    """Whether a replica has all bytes that its segments had at the barrier, undamaged."""
+    """Whether a replica still has, undamaged, all that was flushed at the last resume point."""
     folder = replica.directory
     flushed = {
         PurePath(name).name: size
@@ -102,7 +102,7 @@ def _is_whole_up_to(barrier: Barrier, sizes: Mapping[str, int], replica: Replica
 
 
 def _is_before(barrier: Barrier, flushed: Mapping[str, int], finding: Finding) -> bool:
-    """Whether a finding is about bytes that were written before the barrier."""
+    """Whether a finding is about bytes that were flushed at the resume point `barrier`."""
     file = Path(finding.file)
     offset = finding.offset
     if is_segment(file):

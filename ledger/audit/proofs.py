@@ -56,7 +56,7 @@ class _Collected:
 
 
 class ProofAudit:
-    """Checks the files that candidates name in addition to their models; each only once.
+    """Checks the norm proofs and sums that candidates refer to, each only once.
 
     Blocks must arrive in the order of their heights, because earlier commitments are forgotten.
     """
@@ -70,7 +70,7 @@ class ProofAudit:
             report: Receives the findings.
         """
         self.named: set[Digest] = set()
-        """Files that candidates name."""
+        """The digests of the proofs, totals, pledges and masked sums that candidates refer to."""
         self.invalid: set[UpdateEntry] = set()
         """The updates whose proofs have failed."""
         self._store = store
@@ -85,7 +85,7 @@ class ProofAudit:
         self._epochs: dict[Digest, tuple[NodeId, ...]] = {}
         """The members of each epoch, by the digest of its candidate."""
         self._totals: set[ModelCandidate] = set()
-        """The candidates whose totals were checked."""
+        """The candidates whose sum of updates was checked against the commitments."""
 
     def see(self, block: Block, genesis: Block) -> None:
         """Check the files that a valid block's candidate names, by the rule of its genesis."""
@@ -138,7 +138,7 @@ class ProofAudit:
         }
 
     def _check_masked(self, candidate: CollectionCandidate, height: int) -> None:
-        """Check that the masked sum exists, and that each author signed its pledge."""
+        """Check that the masked sum exists, and each author's mask commitment (pledge) is valid."""
         self._read_blob(candidate.masked, height)
         for entry in candidate.updates:
             content = self._read_blob(entry.update, height)

@@ -60,11 +60,11 @@ class Reference:
     """The height of the block whose model the run scored. A stored run may have scored a replica
     that lagged behind."""
     damaged: tuple[Path, ...] = ()
-    """The replicas that were passed over because they are damaged."""
+    """The replicas that were skipped because they are damaged."""
     rivals: tuple[Path, ...] = ()
     """A replica of each other certified branch, if the ledger has forked."""
     fork_height: int | None = None
-    """The first height at which a rival has another block."""
+    """The first height at which one of the `rivals` has a different block."""
     others: tuple[Path, ...] = ()
     """The replicas with another genesis or launch; the run does not tell which is right."""
 
@@ -126,7 +126,7 @@ def choose_reference(run: Path) -> Reference:
 
 
 def _read_genesis_states(directories: Sequence[Path]) -> dict[Path, ChainState]:
-    """The chain after the genesis of each replica that has one.
+    """Read the chain state after the genesis block of each replica that has one.
 
     If geneses differ, one that its founders have not signed is damage, and founds no other chain.
     """
@@ -175,7 +175,7 @@ def _find_main_launch(genesis_states: dict[Path, ChainState]) -> Digest:
 
 
 class _End(NamedTuple):
-    """The unverified position at which a replica claims to end."""
+    """The record count and last hash of a replica, read without verifying anything."""
 
     record_count: float
     """The number of the replica's records; infinite if they cannot be counted."""
@@ -213,14 +213,14 @@ def _audit_branches(run: Path, ends: dict[Path, _End]) -> list[ReplicaAudit]:
 
 
 def _is_confirmed(audit: ReplicaAudit) -> bool:
-    """Whether a replica is intact, and witnesses vouch for it, so that no other is better."""
+    """Whether a replica is intact and cosigned by enough witnesses, so that none is better."""
     has_ended = audit.state is not None and audit.state.ended
     lacks_last_checkpoint = has_ended and audit.signed_size < audit.block_count
     return not audit.findings and audit.is_witnessed and not lacks_last_checkpoint
 
 
 def _is_prefix(head: Digest, audits: Sequence[ReplicaAudit]) -> bool:
-    """Whether a certified replica continues the chain that ends in a block."""
+    """Whether a certified replica has the block `head`, and further blocks after it."""
     return any(
         audit.is_certified and audit.holds(head) and audit.core_hash(audit.block_count - 1) != head
         for audit in audits
@@ -236,7 +236,7 @@ def _iter_batches(folders: Sequence[Path]) -> Iterator[Sequence[Path]]:
 
 
 def _read_scored_head(run: Path) -> Digest | None:
-    """The last block of the chain that the run says it has scored."""
+    """Read from ``run.json`` the head of the chain whose model the run scored, if it has one."""
     with suppress(Violation, ValueError):  # the audit reports a damaged summary
         summary = read_summary(run)
         if summary is not None and summary.chain_head is not None:
@@ -254,7 +254,7 @@ def _find_forks(chosen: ReplicaAudit, audits: Sequence[ReplicaAudit]) -> dict[Pa
 
 
 def _has_lost_blocks(folder: Path, end: _End, chosen: ReplicaAudit) -> bool:
-    """Whether a short replica was cut off: unlike one that lags, it once signed more blocks."""
+    """Whether a short replica was truncated: its checkpoint covers more blocks than it has."""
     if end.record_count >= chosen.block_count:
         return False
     try:

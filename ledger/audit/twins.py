@@ -71,7 +71,7 @@ def match_twins(target: AuditTarget, options: AuditOptions | None = None) -> Aud
 
 
 def describe_presumed(target: AuditTarget) -> Iterator[str]:
-    """Yield a message for each pair of twins whose order is only presumed."""
+    """Yield a message for each pair of twins whose folders were assigned by a guess."""
     for twin in target.presumed:
         if (name := twin.removesuffix(TWIN_SUFFIX)) != twin:
             yield (
@@ -102,7 +102,7 @@ def _has_block(folder: Path, height: int, head: str) -> bool:
 
 
 def _find_second_log(target: AuditTarget, name: str) -> Path | None:
-    """A further folder of a replica's owner that is no mere copy of that replica."""
+    """Find another folder of a replica's owner that is not merely a copy of that replica."""
     folders = (folder for folder, other in target.duplicates.items() if other == name)
     return next(
         (

@@ -116,7 +116,7 @@ def _report_unread_journals(
     *,
     is_any_cosigned: bool,
 ) -> Iterator[str]:
-    """Yield a message if witnesses that should confirm a finished log have not.
+    """Yield a message if a finished log lacks cosignatures of witnesses without a journal.
 
     If a witness's journal is unavailable, only its cosignature can confirm the log.
     """

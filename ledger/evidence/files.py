@@ -131,7 +131,7 @@ _Seed = Annotated[bytes, range(SEED_SIZE, SEED_SIZE + 1)]
 
 @dataclass(frozen=True, slots=True)
 class FalseOpening:
-    """A masked update that is not the one whose norm its author proved."""
+    """Evidence that an author masked a different update from the one whose norm it proved."""
 
     collection: _Collection
     """The collection block that includes the masked update."""
@@ -155,7 +155,7 @@ class FalseOpening:
 
 @dataclass(frozen=True, slots=True)
 class FalseClaim:
-    """A false signed claim about a mask."""
+    """Evidence that a member signed a false checksum of a mask in a dispute."""
 
     collection: _Collection
     """The block whose dispute contains the claim."""
@@ -179,7 +179,7 @@ class FalseClaim:
 
 @dataclass(frozen=True, slots=True)
 class FalseSum:
-    """A false sum of masked updates."""
+    """Evidence that a leader signed a sum that is not the sum of the masked updates."""
 
     collection: _Collection
     """The collection block, with the signature of its proposer."""
@@ -195,7 +195,7 @@ class FalseSum:
 
 @dataclass(frozen=True, slots=True)
 class FalseShares:
-    """Shares of a seed other than the one that their dealer committed to."""
+    """Evidence that an author's secret shares do not rebuild the seed that it committed to."""
 
     collection: _Collection
     """The block that includes the dealer's update, with its signature and a quorum's votes."""
@@ -205,7 +205,7 @@ class FalseShares:
     """The author who dealt the shares."""
     pledge: _Pledge
     number: int
-    """The index of the seed."""
+    """The index of the seed: 0 for the self mask, followed by the pairwise seeds."""
     shares: tuple[tuple[NodeId, Annotated[bytes, range(SHARE_SIZE, SHARE_SIZE + 1)]], ...]
     """The share of each holder."""
 

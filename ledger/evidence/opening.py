@@ -43,7 +43,7 @@ _FUNCTIONAL_LABEL = "tclearn/dispute/v1"
 def verify_unmasking_evidence(
     evidence: UnmaskingEvidence, context: SealContext
 ) -> tuple[NodeId, str]:
-    """Verify evidence from a sum that could not be unmasked.
+    """Verify evidence from a masked sum that could not be unmasked.
 
     Args:
         evidence: Untrusted input.
@@ -113,7 +113,7 @@ def collect_revealed_values(
     answer: Answer,
     function: "Functional",
 ) -> "RevealedValues":
-    """The values that an author revealed, in the form that `crypto.masking` checks."""
+    """Convert what an author revealed in a dispute to the form that `crypto.masking` checks."""
     from tclearn.crypto.masking import Claims, Mask, RevealedValues
     from tclearn.crypto.norm_proof.wire import decode_proof
 
@@ -157,7 +157,7 @@ def values_bytes(values: "Values") -> bytes:
 
 
 def _read_values(data: bytes) -> "Values":
-    """Decode the four 32-bit results of a functional; the inverse of `values_bytes`."""
+    """Decode the four 32-bit values of a mask's checksum; the inverse of `values_bytes`."""
     return tuple(int.from_bytes(data[start : start + 4], "little") for start in range(0, 16, 4))
 
 
@@ -173,7 +173,7 @@ def _read_vector(data: bytes, count: int, expected: Digest) -> "Words":
 def _verify_false_opening(
     evidence: FalseOpening, rule: NormRule, context: SealContext
 ) -> tuple[NodeId, str]:
-    """Convict an author whose masked update, less the masks it claims, is not the proven one."""
+    """Convict an author whose masked update, minus its claimed masks, is not the proven one."""
     from tclearn.crypto.masking import is_proven
 
     answer = evidence.answer
@@ -287,7 +287,7 @@ def _verify_false_shares(evidence: FalseShares, context: SealContext) -> tuple[N
 
 
 def _check_epoch(evidence: UnmaskingEvidence) -> None:
-    """Check that the given keys are those that the collection names."""
+    """Check that the evidence's key epoch is the one that its collection refers to."""
     _, candidate = _read_collection(evidence.collection)
     actual = candidate_digest(evidence.epoch)
     if actual != candidate.epoch:

@@ -38,7 +38,7 @@ def check_pair_seed(
     seed: bytes,
     path: bytes,
 ) -> None:
-    """Check that a seed is the one that a pair has for a slot.
+    """Check a revealed pairwise mask seed against the pair's commitment in the key epoch.
 
     Args:
         epoch: The current keys.
@@ -64,7 +64,7 @@ def rebuild_dealt_seed(
     number: int,
     shares: Mapping[NodeId, bytes],
 ) -> "SeedOpening":
-    """Rebuild a seed from shares that its author dealt.
+    """Rebuild an author's mask seed from its secret shares, and check it against the pledge.
 
     Args:
         epoch: The current keys.
@@ -107,7 +107,7 @@ def check_share(
     number: int,
     share: bytes,
 ) -> None:
-    """Check that a share is the one that an author dealt to a holder.
+    """Check a revealed secret share against the digest in its dealer's pledge.
 
     Raises:
         MaskingError: The share is not the one that was dealt, or there is none.

@@ -20,7 +20,7 @@ _FIRST_FORMAT: Final = 4
 
 
 def find_contradiction(verdict: VerdictSeal, core: Core) -> str | None:
-    """Say how a verdict in the seal of a core contradicts itself; None if it does not."""
+    """Describe how a verdict contradicts its own scores and thresholds; None if it does not."""
     if core.format.number < _FIRST_FORMAT:
         return None
     scores = dict(verdict.scores)

@@ -83,7 +83,7 @@ _KEY_CAVEAT = (
     ". All keys of this chain derive from {}, so its operator could have forged these signatures"
 )
 _VERIFIED: Final = object()
-"""The token without which a `Conviction` can be neither made nor copied with changes."""
+"""A private token that `Conviction` requires, so that no other module can create or modify one."""
 _GENESES_MAX: Final = 8
 """The number of genesis blocks whose verified proofs of key possession are cached."""
 
@@ -205,7 +205,7 @@ def check_evidence(
 
 
 def has_proven_keys(genesis: Block) -> bool:
-    """Whether evidence can be verified against a genesis: its founders hold their keys."""
+    """Whether a genesis has valid proofs of key possession, as verifying evidence requires."""
     try:
         _verify_founders(genesis)
     except Violation:
@@ -214,7 +214,7 @@ def has_proven_keys(genesis: Block) -> bool:
 
 
 def _build_context(block: Block, history: Sequence[Membership], slot: int) -> SealContext:
-    """The members of the slot in question, with the founders' proofs of possession verified."""
+    """Verify the founders' keys, and return the context for checking signatures of `slot`."""
     founders = _verify_founders(block)
     return replace(founders, members=membership_at(history or (founders.members,), slot))
 
@@ -307,7 +307,7 @@ def _check_fork(evidence: ForkEvidence, context: SealContext) -> Conviction:
 def double_voters(
     first: Mapping[NodeId, Statement], second: Mapping[NodeId, Statement]
 ) -> tuple[NodeId, ...]:
-    """The nodes that voted for both values in a way that a correct node never does, sorted."""
+    """The nodes whose votes in two certificates of one slot contradict each other, sorted."""
     return tuple(
         node
         for node in sorted(first.keys() & second.keys())
@@ -318,7 +318,7 @@ def double_voters(
 def _check_certificate(
     block: Block, value: Digest, context: SealContext
 ) -> dict[NodeId, Statement]:
-    """The votes of a block by node; they must contain a quorum, and all must verify."""
+    """Verify a block's votes, which must contain a quorum, and return them by node."""
     for seal in block.seal.votes:
         check_vote_kind(seal, context.genesis.protocol)
     check_all(check_votes(block, value, context, Code.BAD_SIGNATURE))

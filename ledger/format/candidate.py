@@ -64,7 +64,8 @@ class ModelCandidate:
     updates: tuple[Annotated[UpdateEntry, list], ...]
     """The aggregated updates, sorted by author."""
     total: Digest | None = None
-    """SHA-256 of the file that opens the sum of the commitments; None without proofs."""
+    """The SHA-256 of the file with the sum of the updates, which can be checked against their
+    commitments; None without norm proofs."""
     collection: Digest | None = None
     """Core hash of the collection whose masked updates were summed; None if the leader sees
     individual updates."""
@@ -73,14 +74,15 @@ class ModelCandidate:
     left_out: tuple[Annotated[UpdateEntry, list], ...] = ()
     """The updates that were submitted and not aggregated, sorted by author."""
     submitted: tuple[Annotated[Submission, list], ...] = ()
-    """A `Submission` for each of `entries`, if updates are filtered, ranked or robustly
+    """A `Submission` for each of `entries`; empty unless updates are filtered, ranked or robustly
     aggregated."""
     guide: GuidedStep | None = None
     """The length of the guided step (`ledger.format.guide`); None if the genesis has no guide."""
     sheets: tuple[Annotated[Sheet, SHEET], ...] = ()
-    """The scores that the rules were given, sorted by scorer."""
+    """The hospitals' scores of the updates, which the aggregation rules received; sorted by
+    scorer."""
     invited: Invitation = NOBODY
-    """The hospitals that the rules have chosen for the next round."""
+    """The hospitals that the aggregation rules have chosen for the next round."""
 
     @property
     def entries(self) -> tuple[UpdateEntry, ...]:
@@ -94,12 +96,12 @@ class ModelCandidate:
 
     @property
     def outranked(self) -> frozenset[NodeId]:
-        """The authors who were left out for their low rank; this is not misconduct."""
+        """The authors that loss-based filtering left out; this is not misconduct."""
         return frozenset(entry.author for entry in self.left_out).intersection(self.costs)
 
     @property
     def admitted(self) -> tuple[UpdateEntry, ...]:
-        """The updates that were not refused: those aggregated and those outranked."""
+        """The updates that were aggregated, or were left out only by loss-based filtering."""
         refused = self.refused
         return tuple(entry for entry in self.entries if entry.author not in refused)
 

@@ -105,7 +105,7 @@ class Cosignature:
 
     @property
     def body(self) -> bytes:
-        """The bytes after the key id in its line."""
+        """The timestamp and the signature, as they follow the key id in the signature line."""
         return self.timestamp.to_bytes(8) + self.signature
 
 
@@ -156,12 +156,12 @@ class Note:
 
     @property
     def cosignatures(self) -> tuple[Cosignature, ...]:
-        """The lines of the size of a cosignature, in their order."""
+        """The signature lines that have the size of an ML-DSA-44 cosignature, in order."""
         return tuple(line for line in self.signatures if isinstance(line, Cosignature))
 
 
 def log_origin(chain_id: Digest, node: str) -> str:
-    """The origin of a node's log on a chain, and the name under which it signs checkpoints.
+    """Return the name (C2SP *origin*) of a node's log, under which it also signs checkpoints.
 
     C2SP tlog-checkpoint and tlog-policy ask that a log's key has the name of the log. The node has
     one key for its own log and those of others, and so it signs them all by this name.
@@ -271,7 +271,7 @@ def _parse_signature(line: bytes) -> Cosignature | OtherSignature:
 
 
 def _build_message(name: str, checkpoint: Checkpoint, timestamp: int) -> bytes:
-    """The cosigned_message of C2SP tlog-cosignature for a whole tree: its start is 0."""
+    """Build the message that a cosignature covers (C2SP tlog-cosignature), for a whole tree."""
     check_name(name)
     if not 0 <= timestamp <= TIMESTAMP_MAX:
         raise CheckpointError(f"a timestamp of 0 to {TIMESTAMP_MAX}", str(timestamp))

@@ -55,11 +55,12 @@ class CollectionCandidate:
     masked: Digest
     """The SHA-256 of the file with the masked sum. The proposer is accountable for that sum."""
     direction: Digest | None = None
-    """SHA-256 of the direction that all proofs are about; None if none is required."""
+    """The SHA-256 of the reference vector that the updates are proven not to oppose, during a
+    search for a poisoner; None if no such proof is required."""
 
     @property
     def entries(self) -> tuple[UpdateEntry, ...]:
-        """All updates that it lists; unlike a model, it leaves none of them out."""
+        """All updates of the collection; unlike a `ModelCandidate`, it leaves none out."""
         return self.updates
 
 
@@ -68,9 +69,9 @@ class Pledge:
     """An author's commitment to the masking of one update, made before its proof."""
 
     payload: Digest
-    """SHA-256 of the masked payload."""
+    """The SHA-256 of the masked vector that the author submits."""
     own_seed: Digest
-    """SHA-256 of the author's own seed."""
+    """The SHA-256 of the seed of the author's self mask."""
     shares: Annotated[bytes, range(DIGEST_SIZE, DIGEST_SIZE * MEMBERS_MAX * _SECRETS_MAX + 1)]
     """The SHA-256 of each share of the author's seeds, concatenated holder by holder. A holder's
     share of the own seed comes first, and those of the pairwise seeds follow, sorted by partner."""
@@ -80,7 +81,7 @@ class Pledge:
     packets: tuple[
         tuple[NodeId, Annotated[bytes, range(1, SHARE_SIZE * _SECRETS_MAX + _TAG_SIZE + 1)]], ...
     ]
-    """The shares of each other member, encrypted to it."""
+    """By other member, its secret shares of the author's seeds, encrypted to that member."""
 
 
 _Values = Annotated[bytes, range(VALUES_SIZE, VALUES_SIZE + 1)]
@@ -88,7 +89,7 @@ _Values = Annotated[bytes, range(VALUES_SIZE, VALUES_SIZE + 1)]
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """An author's claims about its masks, when the sum of a collection cannot be recovered."""
+    """An author's checksums of its masks, sent in the dispute over a sum that failed to unmask."""
 
     collection: Digest
     """Core hash of the collection."""

@@ -27,7 +27,7 @@ SALT_SIZE: Final = 16
 
 @dataclass(frozen=True, slots=True)
 class DataBlock:
-    """Records that arrived together, as they were on arrival."""
+    """The commitment to a batch of patient records that arrived together, as they were then."""
 
     number: Annotated[int, range(DATA_BLOCKS_MAX)]
     """The block's position in its data set; 0 for the block in the genesis."""
@@ -43,7 +43,7 @@ class DataBlock:
 
 @dataclass(frozen=True, slots=True)
 class DataStatement:
-    """The statement on its data that a hospital signs with each update."""
+    """A hospital's commitment to its training data, which it signs with each update."""
 
     root: Digest
     """The `salted_root` of the records behind the update, with new salts in every round."""
@@ -65,7 +65,7 @@ class FirstBlocks:
     global_set: Annotated[DataBlock, "global", list]
     """The first block of the shared validation set G."""
     rounds_per_year: Positive | None = None
-    """The coalition's calendar, if it has one."""
+    """The number of rounds in a simulated year; None if the coalition has no calendar."""
     random_salts: bool = False
     """Whether the hospitals draw their salts at random; otherwise they derive from the seed."""
     withdrawals: Mapping[NodeId, Digest] | None = None

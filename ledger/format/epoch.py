@@ -36,7 +36,8 @@ class EpochCandidate:
     slot_count: Annotated[int, "slots", range(1, SLOTS_MAX + 1)]
     """The number of slots that have seeds."""
     members: Annotated[tuple[NodeId, ...], range(2, MEMBERS_MAX + 1)]
-    """The key holders, sorted; every pair of them shares a root."""
+    """The members that hold keys, sorted; each pair shares a secret from which its mask seeds
+    derive."""
     pairs: Annotated[bytes, range(DIGEST_SIZE, DIGEST_SIZE * _PAIRS_MAX + 1)]
     """The commitment of each pair, 32 bytes each."""
     files: Digest

@@ -20,7 +20,7 @@ ENVIRONMENT_COUNT_MAX: Final = 64
 """The maximum number of libraries and kernels that an environment names."""
 
 Environment = Annotated[Mapping[str, str], range(ENVIRONMENT_COUNT_MAX + 1)]
-"""The versions and kernels that can change a score or a model, by name."""
+"""By name, the library versions and compute kernels that can change a score or a model."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class Launch:
     """One execution of a scenario. A resumed run keeps it."""
 
     nonce: Digest
-    """Random bytes."""
+    """Random bytes that tell this execution from others of the same scenario."""
     sources: Digest
     """The digest of tclearn's sources."""
     environment: Environment

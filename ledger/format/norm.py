@@ -41,19 +41,20 @@ EDITION = 3
 """The edition of new proofs; see `crypto.norm_proof.versions`."""
 
 _DIRECTION_SCALE = 512
-"""The norm of a direction over sqrt(d): rounding moves it by 1/1024 of its norm at most."""
+"""A direction vector is scaled to this times sqrt(d), for d values. Rounding it to integers then
+moves it by at most 1/1024 of its norm."""
 
 _Part = Annotated[bytes, range(1, PROOF_FILE_SIZE_MAX + 1)]
 
 
 @dataclass(frozen=True, slots=True)
 class NormRule:
-    """The statement that every update of a coalition must prove."""
+    """The norm bound that every update must prove, with the parameters of the proofs."""
 
     length: Positive
     """d: the number of parameters in an update."""
     bound: Positive
-    """B: the largest norm of the integers that an update is made of."""
+    """B: the bound on the Euclidean norm of an update, after it is quantised to integers."""
     quantiser: Annotated[str, range(1, TEXT_SIZE_MAX + 1)]
     """The map from updates to integers, with its scale: `fl.quantize.Quantizer.name`."""
     members: Positive
@@ -76,7 +77,7 @@ class NormRule:
 
     @property
     def direction_norm(self) -> int:
-        """The norm to which a direction is scaled before it becomes integers."""
+        """The norm to which a direction proof's reference vector is scaled before rounding."""
         root = math.isqrt(self.length - 1) + 1  # sqrt(d), rounded up
         return _DIRECTION_SCALE * root if self.rounds_directions else DIRECTION_NORM_MAX
 
@@ -141,7 +142,7 @@ def proof_context(
 def check_update_proof(
     rule: NormRule, entry: UpdateEntry, slot: int, parent: Digest, base: Digest, content: bytes
 ) -> ProofFile:
-    """Check that a file proves that an update is within the rule.
+    """Verify the norm proof of an update, and return the decoded proof file.
 
     Args:
         entry: The update, as its author signed it.
@@ -190,7 +191,7 @@ def check_committed(rule: NormRule, entry: UpdateEntry, file: ProofFile) -> None
 
 
 def check_direction(entry: UpdateEntry, file: ProofFile, expected: Digest | None) -> None:
-    """Check that a proof is about the direction with this SHA-256, or about none.
+    """Check that a proof uses the expected reference direction, given by its SHA-256 or None.
 
     A proof about another direction is not evidence: floating-point gradients can differ.
 
@@ -216,7 +217,7 @@ def direction_digest(direction: bytes | None) -> Digest | None:
 
 
 def short_count_in(rule: NormRule, total: bytes) -> int | None:
-    """The number of authors that report an update below the bound; None if it is fixed.
+    """Read from a sum how many authors report a norm below the bound; None for a fixed bound.
 
     Raises:
         ProofError: The total has another size.
@@ -230,7 +231,9 @@ def short_count_in(rule: NormRule, total: bytes) -> int | None:
 
 
 def check_short_count(rule: NormRule, claimed: int | None, total: bytes) -> None:
-    """Check a candidate's count of short updates against a total that passed `check_total`.
+    """Check a candidate's count of updates below the bound against their verified sum.
+
+    `total` must have passed `check_total`.
 
     Raises:
         Violation: ``BAD_TOTAL``.
@@ -241,7 +244,7 @@ def check_short_count(rule: NormRule, claimed: int | None, total: bytes) -> None
 
 
 def check_total(rule: NormRule, commitments: Sequence[bytes], total: bytes) -> "Ints":
-    """Check that a total opens the sum of commitments, and return the summed vector, int64[d].
+    """Check a sum of updates against their commitments, and return it as int64[d].
 
     Args:
         commitments: One of each update that was combined.
@@ -294,7 +297,9 @@ def derive_proof_params(rule: NormRule) -> "Params":
 
 @lru_cache(2)
 def half_spaces(rule: NormRule, direction: bytes | None) -> tuple["HalfSpace", ...]:
-    """The inequalities that an update must satisfy; that of the search is the last.
+    """Build the linear inequalities that an update must prove, besides its norm bound.
+
+    An adaptive bound adds one, and the search for a poisoner adds the last one.
 
     Raises:
         ProofError: The direction does not fit the rule.
@@ -319,7 +324,7 @@ def half_spaces(rule: NormRule, direction: bytes | None) -> tuple["HalfSpace", .
 
 
 def _direction_error(rule: NormRule) -> int:
-    """The farthest that rounding moves a direction; 0 in editions that don't allow for it."""
+    """The largest Euclidean error from rounding a direction; 0 in editions that ignore it."""
     if not rule.rounds_directions:
         return 0
     # Each of the d values moves by at most 1/2, which gives sqrt(d) / 2, rounded up.

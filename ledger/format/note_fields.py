@@ -17,7 +17,7 @@ NAME_SIZE_MAX: Final = 255
 length in one byte."""
 
 UINT64_MAX: Final = 2**64 - 1
-"""The largest number of a note."""
+"""The largest number that a signed note may contain."""
 
 _DECIMAL: Final = re.compile(r"0|[1-9][0-9]{0,19}")
 

@@ -31,7 +31,7 @@ class OpenCollection:
 def open_collection_after(
     before: OpenCollection | None, core: Core, value: Digest
 ) -> OpenCollection | None:
-    """The collection that waits for its model after a record.
+    """Return the collection of masked updates that still awaits its model after a block.
 
     Any following block closes a collection, except one slot without a candidate. That slot's leader
     may have been down, so the next one may put the same sum to the vote.

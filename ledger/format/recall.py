@@ -23,9 +23,9 @@ class RecallGround(StrEnum):
     """Why a model is recalled."""
 
     BACKDOOR = "backdoor"
-    """The model responds to a backdoor trigger on G."""
+    """The model responds to a backdoor trigger on the shared validation set."""
     GLOBAL_HARM = "global-harm"
-    """The model is less accurate on G than an earlier one."""
+    """The model is less accurate on the shared validation set than an earlier one."""
     LOCAL_HARM = "local-harm"
     """The model is less accurate on the requesting hospital's own patients."""
     LEAKED_KEY = "leaked-key"
@@ -46,12 +46,13 @@ class Trigger:
     features: Annotated[tuple[_Feature, ...], range(1, TRIGGER_FEATURES_MAX + 1)]
     """Input columns with their values in millionths, sorted."""
     limit: _Ppm
-    """The largest effect on G that later candidates may show."""
+    """The largest effect that the trigger may have on later candidates, on the shared validation
+    set, in millionths."""
 
 
 @dataclass(frozen=True, slots=True)
 class RecallEvidence:
-    """The evidence of the author of a recall."""
+    """The measurements with which a hospital justifies its request to roll back a harmful model."""
 
     ground: RecallGround
     """The reason for the recall."""

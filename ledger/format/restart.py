@@ -18,14 +18,14 @@ from .launch import Launch
 
 
 def count_barriers(launch: Launch | None, slot: int) -> int:
-    """The number of barriers before a slot."""
+    """The number of times that the restart nonce is renewed (*barriers*) before a slot."""
     if launch is None or launch.barrier_every is None:
         return 0
     return max(slot - 1, 0) // launch.barrier_every
 
 
 def follows_barrier(launch: Launch | None, slot: int) -> bool:
-    """Whether a slot is the first after a barrier."""
+    """Whether a slot is the first one under a new restart nonce."""
     return count_barriers(launch, slot) > count_barriers(launch, slot - 1)
 
 

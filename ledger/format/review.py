@@ -18,11 +18,12 @@ class ReviewRule:
     reviewers: Positive
     """The number of members that review one block of data."""
     every: Positive
-    """The rounds for which a block of data counts, before its owner submits the next one."""
+    """The number of rounds for which a reviewed data block counts, before its owner submits the
+    next."""
     conflicts: Mapping[NodeId, tuple[NodeId, ...]]
     """Pairs of members with a conflict of interest; neither reviews the other's data."""
 
     def may_review(self, node: NodeId, owner: NodeId) -> bool:
-        """Whether a member is not the owner, and neither has declared a conflict with the other."""
+        """Whether `node` may review `owner`'s data: they differ, and declared no conflict."""
         barred = (*self.conflicts.get(owner, ()), owner)
         return node not in barred and owner not in self.conflicts.get(node, ())

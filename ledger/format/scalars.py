@@ -32,7 +32,7 @@ NODES_REMEMBERED_MAX = 4096
 
 
 class SchemaViolation(Violation):
-    """``BAD_SCHEMA``, raised by code that does not know the field's name."""
+    """A ``BAD_SCHEMA`` violation to which a caller still has to add the field's name."""
 
 
 def schema_violation(expected: str, value: Any) -> SchemaViolation:
@@ -70,7 +70,7 @@ def at(name: str, error: SchemaViolation) -> Violation:
 
 
 def integer(limits: range) -> Codec[int]:
-    """An integer within limits."""
+    """Make the codec of an integer within `limits`."""
     lowest = limits[0]
     highest = limits[-1]
 
@@ -83,7 +83,7 @@ def integer(limits: range) -> Codec[int]:
 
 
 def text(sizes: range) -> Codec[str]:
-    """A text with a length within limits."""
+    """Make the codec of a string whose length is within `sizes`."""
     size_min = sizes[0]
     size_max = sizes[-1]
 
@@ -96,7 +96,7 @@ def text(sizes: range) -> Codec[str]:
 
 
 def octets(sizes: range) -> Codec[bytes]:
-    """A byte string with a length within limits."""
+    """Make the codec of a byte string whose length is within `sizes`."""
     size_min = sizes[0]
     size_max = sizes[-1]
 
@@ -109,7 +109,7 @@ def octets(sizes: range) -> Codec[bytes]:
 
 
 def one_of[T](choices: Mapping[str, T]) -> Codec[T]:
-    """One of several texts, each mapped to a text value."""
+    """Make a codec that accepts only the keys of `choices`, and reads each as its value."""
 
     def read(value: Any) -> T:
         if type(value) is not str or value not in choices:
@@ -173,7 +173,8 @@ SIGNATURE = octets(range(1, SIGNATURE_SIZE_MAX + 1))
 BOOLEAN = Codec(_read_boolean)
 DIGEST = Codec(_read_digest)
 IMPLIED: Codec[Any] = Codec(_read_implied)
-"""A field with a default that is never stored; the reader of an older format sets it."""
+"""The codec of a field that is never stored: it keeps its default, unless the reader of an older
+format sets it."""
 NODE = Codec(_read_node)
 _NO_ATOM: Codec[Any] = Codec(_read_no_atom)
 _ATOM: Mapping[type, Codec[Any]] = {

@@ -44,7 +44,10 @@ class SelectionRule:
         return count_faulty(self.leave_out, contributor_count)
 
     def distrusted_count(self, contributor_count: int) -> int:
-        """The number of updates that must not set the clipping radius, however few are left out."""
+        """How many updates may be malicious, and so must not determine the clipping radius.
+
+        This is at least the number of tolerated attackers, even if fewer are left out.
+        """
         return max(self.faulty_count(contributor_count), count_tolerated(contributor_count))
 
 

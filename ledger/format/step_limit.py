@@ -1,4 +1,4 @@
-"""The limit on the step from the current model to a candidate.
+"""The limit on how far a candidate model may be from the current one.
 
 Source: docs/spec/ledger-format.md.
 """
@@ -20,7 +20,7 @@ class StepLimit:
     """The number of rounds over which both limits decay linearly; None if they are constant."""
 
     def in_round(self, number: int) -> tuple[int, int]:
-        """The lengths for weights and for statistics in a round, which counts from 1."""
+        """The limits for weights and for statistics, in millionths, in round `number` (from 1)."""
         round_count = self.falls_over or 1  # a fall over one round keeps the full lengths
         rounds_left = max(1, round_count + 1 - number)
         return (

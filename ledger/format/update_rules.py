@@ -36,7 +36,7 @@ class AdaptiveRule:
     """The share of updates that should be shorter than the bound, in millionths."""
 
     def step_after(self, step: int, short_count: int, author_count: int) -> int:
-        """The step after a round, given how many authors reported an update below the bound."""
+        """Return the bound's step after a round in which `short_count` updates were below it."""
         surplus = short_count * _MILLION - author_count * self.quantile_ppm
         if surplus > 0:
             step += 1  # too many updates were short, so the bound falls
@@ -45,7 +45,7 @@ class AdaptiveRule:
         return min(max(step, 0), self.step_count)
 
     def share_at(self, step: int) -> float:
-        """The bound at a step, as a share of the ceiling: one exactly rounded division."""
+        """The norm bound at a step, as a fraction of its ceiling; one exactly rounded division."""
         return float(_MILLION**step / self.factor_ppm**step)
 
 
@@ -61,5 +61,5 @@ class SearchRule:
     """How far an update may go against the direction, in millionths of the norm bound."""
 
     def offset(self, bound: int, direction_norm: int) -> int:
-        """The t of <direction, update> + t >= 0, for an exact direction of this norm."""
+        """The slack t in the condition <direction, update> + t >= 0, for an exact direction."""
         return self.tolerance_ppm * bound * direction_norm // _MILLION

@@ -43,7 +43,7 @@ def format_scores(scores: Iterable[tuple[str, int]]) -> str:
 
 
 def _format_value(name: str, score: int) -> str:
-    """A percentage for a score about G or L, such as ``global-min``; else the plain number."""
+    """Format a validation score or its threshold as a percentage, and others as plain numbers."""
     if name.partition("-")[0] in THRESHOLDS:
         return format_score(score)
     return str(score)

@@ -79,7 +79,7 @@ class Dispute:
     # Answers and revealed values
 
     def answer(self) -> Answer:
-        """This hospital's truthful claims about its masks."""
+        """Compute this hospital's checksums of its masks, which it signs in the dispute."""
         keys = self._keys
         if keys is None:
             raise Violation(Code.BAD_ANSWER, "an author of the collection", "one without keys")
@@ -127,7 +127,7 @@ class Dispute:
         self._vectors.setdefault(author, vectors)
 
     def take(self, pair: PairName, opening: SeedOpening) -> bool:
-        """Add the seed of two authors. It counts once it is due, even if it arrived earlier.
+        """Store the revealed mask seed of two authors. It is used only once it is in `due`.
 
         Returns:
             Whether the seed is due, or may still become due.
@@ -158,7 +158,7 @@ class Dispute:
     # Conclusions
 
     def find_culprits(self, own: Mapping[NodeId, bytes], outside: Seeds) -> Blame:
-        """Identify the culprits, once all authors have answered and revealed everything.
+        """Identify who corrupted the sum, once all authors have answered and revealed all.
 
         Args:
             own: The own seed of each author.
@@ -237,7 +237,7 @@ class Dispute:
         return {str(author): vectors.response for author, vectors in self._vectors.items()}
 
     def draw(self, responses: Mapping[str, bytes]) -> tuple[PairName, ...]:
-        """The pairs that reveal their seeds if the `responses` of all identify no culprit."""
+        """Draw the pairs that must reveal their seeds if the answers identify no culprit."""
         # Counting only key holders would let colluders prevent the draw by shrinking the epoch.
         epoch = self._sum.epoch
         return draw_pairs(

@@ -1,4 +1,4 @@
-"""Keeps the checked values of an unmasking, so that a hospital can pass them on.
+"""Keeps the verified seeds, shares and answers of an unmasking, to forward them to peers.
 
 An author could otherwise be silent to only some hospitals, or make honest ones look silent. Each
 seed, share and vector has one valid value, and two answers of an author prove that it lies. The
@@ -22,7 +22,7 @@ Revelation: TypeAlias = SeedMessage | AnswerMessage
 
 
 class Forwarding:
-    """The values of one collection that a hospital has accepted, each once."""
+    """The verified values that a hospital has received to unmask one sum, each kept once."""
 
     def __init__(self, unmasking: CollectionUnmasking) -> None:
         self._unmasking = unmasking
@@ -32,14 +32,14 @@ class Forwarding:
         """Each answer, in a message of the last slot in which it was sent, or of slot 0."""
 
     def is_new(self, message: Revelation) -> bool:
-        """Whether a message can add anything."""
+        """Whether a message has a seed, share, vector or answer that is still needed."""
         if isinstance(message, SeedMessage):
             return any(value not in self._values for value in _split(message))
         has_equivocated = message.author in self._unmasking.dispute.equivocators
         return message.answer not in self._answers and not has_equivocated
 
     def take(self, message: Revelation, *, sent_in: int = 0) -> None:
-        """Give a message to the unmasking, and keep the values that it accepts.
+        """Pass a message to the unmasking, and keep the accepted values for forwarding.
 
         Args:
             message: If it is an answer, its signature has been checked.

@@ -44,12 +44,13 @@ _FILES_LABEL: Final = "tclearn/epoch-files/v1"
 _KEY_NAME_LABEL: Final = "tclearn/epoch-files-name/v1"
 
 _CIPHERTEXT_SIZE_MAX: Final = 1120 + 2 * DIGEST_SIZE + 16
-"""The bytes of an X-Wing encapsulation, a part, a root and a tag."""
+"""The maximum size of a card's ciphertext, in bytes: an X-Wing encapsulation, a contribution to the
+file key, a pair's root secret and a tag."""
 
 
 @dataclass(frozen=True, slots=True)
 class CardSummary:
-    """What the owner of a card signs: its commitments, and a digest of the large remainder."""
+    """The signed form of a `KeyCard`: its commitments, and a digest of its key and ciphertexts."""
 
     slot: int
     node: NodeId
@@ -63,7 +64,7 @@ class CardSummary:
 
 @dataclass(frozen=True, slots=True)
 class SignedCard:
-    """A card as it travels with the proposal of an epoch."""
+    """A member's signed key exchange summary, which accompanies the proposal of new keys."""
 
     node: NodeId
     """The card's signer."""
@@ -106,7 +107,7 @@ class KeyCard:
 
 @dataclass(frozen=True, slots=True)
 class KeyMessage(WireMessage):
-    """A signed card."""
+    """A message of the key exchange: a member's `KeyCard` with its signature."""
 
     card: KeyCard
     signature: bytes
@@ -147,7 +148,7 @@ class ReceivedKeys:
 
 
 class KeyExchange:
-    """One hospital's side of one exchange."""
+    """One hospital's state in the exchange of pairwise secrets for a new key epoch."""
 
     def __init__(
         self,
@@ -265,7 +266,7 @@ class KeyExchange:
         self._held[author] = seed_commitment(root, self._slot_count), part
 
     def agreeing(self) -> Sequence[tuple[NodeId, NodeId]]:
-        """The pairs of members whose commitments match, sorted."""
+        """The pairs of members that have committed to the same shared secrets, sorted."""
         return list(_find_agreed_pairs([*self._cards.values(), self.card().summary]))
 
     def candidate(self, number: int, members: Iterable[NodeId]) -> EpochCandidate:
@@ -289,7 +290,7 @@ class KeyExchange:
 
 
 def _find_agreed_pairs(cards: Sequence[CardSummary]) -> dict[tuple[NodeId, NodeId], Digest]:
-    """The commitment of each pair that agrees on it and on both parts, by sorted pairs."""
+    """Find the pairs whose cards agree on their secrets, each with its commitment to the seeds."""
     parts = {card.node: card.part for card in cards}
     held = {(card.node, node): digests for card in cards for node, digests in card.held.items()}
     agreed = {}
@@ -303,7 +304,9 @@ def _find_agreed_pairs(cards: Sequence[CardSummary]) -> dict[tuple[NodeId, NodeI
 
 
 def check_cards(epoch: EpochCandidate, cards: Sequence[CardSummary]) -> None:
-    """Check that an epoch has the commitments on its members' cards, whose signatures were checked.
+    """Check that a proposed key epoch has the commitments that its members signed.
+
+    The signatures of the `cards` must have been checked already.
 
     Only a pair can check its commitment against its root, and the others would outvote it.
 
@@ -322,12 +325,12 @@ def check_cards(epoch: EpochCandidate, cards: Sequence[CardSummary]) -> None:
 
 
 def next_secret(secret: bytes, slot: int) -> bytes:
-    """The secret that replaces a hospital's current one after agreement; this is one-way."""
+    """Derive a hospital's secret for the next epoch from its current one, irreversibly."""
     return derive_secret(secret, _DERIVATION_LABEL, slot, "next")
 
 
 def files_key(slot: int, parts: Mapping[NodeId, bytes], members: Iterable[NodeId]) -> Digest:
-    """The key for the files of an epoch; computing it needs the part of every member."""
+    """Derive an epoch's file encryption key from the contributions (*parts*) of all members."""
     return digest(_FILES_LABEL, [slot, *(parts[member] for member in sorted(members))])
 
 

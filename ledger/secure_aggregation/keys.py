@@ -57,5 +57,5 @@ class EpochKeys:
         }
 
     def opening(self, partner: NodeId, slot: int) -> SeedOpening:
-        """The seed shared with a partner, in the form in which it is revealed."""
+        """The mask seed shared with a partner, with the Merkle path that proves it."""
         return open_seed(self.pairs[partner], slot - self.since + 1, self.slot_count)

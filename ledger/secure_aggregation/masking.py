@@ -1,4 +1,4 @@
-"""Builds a collection: authors mask their updates, and the leader adds them.
+"""Masks updates for secure aggregation, and adds them up into a *collection* at the leader.
 
 An author commits to its update, masks the opening of the commitment, pledges all masking material,
 and proves the norm, bound to the pledge. The leader sees only masked vectors. Source:
@@ -64,9 +64,10 @@ class MaskedContribution:
     pledge: bytes = field(repr=False)
     """The file of the pledge."""
     payload: bytes = field(repr=False)
-    """The opening of the commitment, masked."""
+    """The vector that is submitted: the update and its commitment's randomness, masked."""
     response: bytes = field(repr=False)
-    """The mask y of the proof's response, itself masked; revealed only in a dispute."""
+    """The random vector y that hides the update in the norm proof, itself masked; revealed only in
+    a dispute."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,7 +140,7 @@ def mask_update(
 
 
 def _make_pledge(keys: EpochKeys, slot: int, threshold: int, payload: Digest) -> Pledge:
-    """Share all seeds of a slot among the members, and commit to the shares."""
+    """Split an author's mask seeds of a slot into secret shares, and commit to the shares."""
     members = sorted([keys.node, *keys.pairs])
     own_seed = keys.own_seed(slot)
     pairs = keys.pair_seeds(slot)
@@ -174,7 +175,7 @@ def build_collection(
     state: ChainState,
     direction: Digest | None = None,
 ) -> tuple[CollectionCandidate, bytes]:
-    """The collection that a leader proposes to unmask, and the masked sum.
+    """Add the masked updates; return the candidate that lists them, and the masked sum.
 
     Args:
         entries: The authors' updates, sorted.
@@ -202,7 +203,9 @@ def build_collection(
 
 
 def check_masked_sum(rule: NormRule, candidate: CollectionCandidate, content: bytes) -> None:
-    """Check that a file is a masked sum; only unmasking shows which updates it contains.
+    """Check that a file has the digest and size of the candidate's masked sum.
+
+    Only unmasking shows which updates it contains.
 
     Raises:
         Violation: ``BAD_PAYLOAD``.
@@ -211,7 +214,7 @@ def check_masked_sum(rule: NormRule, candidate: CollectionCandidate, content: by
 
 
 def read_packet(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> bytes:
-    """The shares that an author dealt to the owner of some keys.
+    """Decrypt and check the secret shares that an author dealt to the owner of `keys`.
 
     Raises:
         MaskingError: The shares are not what the author pledged, or not encrypted to this hospital.

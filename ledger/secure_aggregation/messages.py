@@ -40,7 +40,7 @@ class DisputeVectors:
 
 @dataclass(frozen=True, slots=True)
 class SeedMessage(WireMessage):
-    """Seeds, shares and masked vectors of a collection. Not signed: each was committed to.
+    """Reveals seeds, shares or masked vectors. It is unsigned: each value has a commitment.
 
     They are revealed only for a collection that is on the sender's ledger.
     """
@@ -63,7 +63,7 @@ class SeedMessage(WireMessage):
 
     @property
     def size_bytes(self) -> int:
-        """Bytes on the wire: names and numbers count as digests."""
+        """The size on the wire, in bytes, counting each name and number as one digest."""
         pairs = sum(2 + len(opening.path) for _, opening in self.pairs)
         revealed = self.vectors
         vectors = 0 if revealed is None else len(revealed.payload) + len(revealed.response)

@@ -38,7 +38,7 @@ class CollectionUnmasking:
             keys: This hospital's keys; None if it has none.
         """
         self.total: bytes | None = None
-        """The sum of the updates, once it is recovered: a total file."""
+        """The encoded sum of the updates; None until it is recovered."""
         self.failed = False
         """Whether all seeds are known, and the result differs from the proven sum."""
         self.dispute = Dispute(summed, keys)
@@ -105,7 +105,7 @@ class CollectionUnmasking:
 
     @property
     def closed(self) -> frozenset[NodeId]:
-        """The authors of which a seed is due, but has been neither revealed nor rebuilt."""
+        """The authors with a mask seed that is needed, but neither revealed nor rebuilt yet."""
         return frozenset(
             author
             for author in self.summed.authors
@@ -149,7 +149,7 @@ class CollectionUnmasking:
             raise MaskingError(f"seed of {author} and {partner}: expected one that is due")
 
     def _take_share(self, holder: NodeId, author: NodeId, number: int, share: bytes) -> None:
-        """Keep a share that was dealt; with enough of them the secret is known."""
+        """Check and store a secret share, and rebuild the seed once there are enough shares."""
         if author not in self.summed.authors or number not in self._due_seed_numbers(author):
             raise MaskingError(f"share of {author} by {holder}: expected one of a seed that is due")
         members = self.summed.members
@@ -161,7 +161,7 @@ class CollectionUnmasking:
             self._rebuild(author, number, shares)
 
     def _rebuild(self, author: NodeId, number: int, shares: Mapping[NodeId, bytes]) -> None:
-        """Rebuild a seed of an unresponsive author; a mismatch with its pledge is its fault."""
+        """Rebuild an unresponsive author's seed; keep evidence if it differs from the pledge."""
         summed = self.summed
         try:
             opening = rebuild_dealt_seed(
@@ -181,7 +181,7 @@ class CollectionUnmasking:
             self._take_pair(author, summed.partners(author)[number - 1], opening)
 
     def _due_seed_numbers(self, author: NodeId) -> tuple[int, ...]:
-        """The numbers of the secrets of an author that may be revealed.
+        """The indices of an author's mask seeds that may be revealed.
 
         A seed shared with another author is included only if a dispute requires it.
         """
@@ -194,7 +194,7 @@ class CollectionUnmasking:
         return (OWN, *(1 + at for at, partner in enumerate(partners) if partner in open_with))
 
     def _is_open(self, author: NodeId, number: int) -> bool:
-        """Whether a secret of an author is known."""
+        """Whether the author's mask seed with this index has been revealed or rebuilt."""
         if number == OWN:
             return author in self._own_seeds
         pair = pair_of(author, self.summed.partners(author)[number - 1])

@@ -1,4 +1,4 @@
-"""A collection that is being unmasked: its ledger data, and values derived from them."""
+"""The public data of a set of masked updates (a *collection*) whose sum is being unmasked."""
 
 from dataclasses import dataclass
 
@@ -16,7 +16,7 @@ from .messages import CollectionFiles
 
 @dataclass(frozen=True, slots=True)
 class CollectedSum:
-    """A collection with its public data."""
+    """A recorded set of masked updates, with its block, files, norm rule and key epoch."""
 
     block: Block
     """The collection's block, which evidence must include."""
@@ -59,9 +59,9 @@ class CollectedSum:
         return words
 
     def partners(self, author: NodeId) -> tuple[NodeId, ...]:
-        """The members that share seeds with an author, in the order of their numbers."""
+        """The members that share mask seeds with an author, in the order of the seeds' indices."""
         return tuple(member for member in self.members if member != author)
 
     def pledge(self, author: NodeId) -> Pledge:
-        """The pledge of an author."""
+        """Decode an author's commitment to its masks and secret shares."""
         return decode_pledge(self.files.pledges[author])

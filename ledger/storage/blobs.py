@@ -66,7 +66,10 @@ class BlobStore:
         self._key = self._keys[-1] if self._keys else None
 
     def _has_lost_marker(self) -> bool:
-        """Whether a key file next to the store decrypts its first blob; stray keys don't."""
+        """Whether the store is encrypted although its marker file is missing.
+
+        That is so if a key next to the store decrypts its first blob, which a stray key does not.
+        """
         keys = _read_keys(self._directory)
         path = next(self.files(), None) if keys else None
         if path is None or (name := named_digest(path)) is None:
@@ -99,7 +102,7 @@ class BlobStore:
         return self._root / text[:2] / text
 
     def is_missing(self, name: Digest) -> bool:
-        """Whether a blob is known to be absent; one in a folder without permission is not."""
+        """Whether a blob is certainly absent; False if its folder may not be read."""
         return is_absent(self.path(name))
 
     def put(self, content: bytes) -> Digest:
@@ -185,7 +188,7 @@ class BlobStore:
         return (path for path in self._list_paths() if named_digest(path) is not None)
 
     def strays(self) -> Iterator[Path]:
-        """Yield the foreign files in the store, sorted."""
+        """Yield the files in the store that are neither blobs nor leftovers of a write, sorted."""
         for path in self._list_paths():
             if named_digest(path.with_name(without_leftover(path.name))) is None:
                 yield path

@@ -35,15 +35,18 @@ class _Booking:
     slot: int
     update: Digest
     patients: _Bitmaps | None = None
-    """By block, a bit for each patient it was trained on; None for those of the previous booking.
-    """
+    """By data block, a bitmap of the patients that the update was trained on; None if they are
+    those of the previous booking."""
 
 
 _BOOKING = codec(_Booking)
 
 
 class BudgetBook(Guard):
-    """The book of one hospital. Like `SignState`, it is closed by any error while writing."""
+    """A hospital's journal of the updates that count against its privacy budget.
+
+    Like `SignState`, it is closed by any error while writing.
+    """
 
     def __init__(self, path: Path | MemoryJournal, *, durable: bool = True) -> None:
         """Open the file and read it; see `SignState`.

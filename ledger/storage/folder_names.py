@@ -22,7 +22,7 @@ _UNESCAPED: Final = re.compile(r"[a-z][a-z0-9-]*(\.twin)?")
 
 
 def replica_name(instance: str) -> str:
-    """The name of an instance's folders in a new run; given such a name, it returns the same."""
+    """Return the folder name for a hospital or its twin; a folder name is returned unchanged."""
     node, dot, suffix = instance.replace("/", _INSTANCE).partition(_INSTANCE)
     escape = "" if system.is_portable_name(node) else _ESCAPE
     return f"{node}{escape}{dot}{suffix}"
@@ -36,7 +36,7 @@ def owner_of(folder: str) -> NodeId:
 
 
 def unescape(folder: str) -> str:
-    """The name of a replica in JSON results, which is its hospital's own: ``aux_`` is ``aux``."""
+    """Convert a replica's folder name to its name in JSON results: ``aux_`` becomes ``aux``."""
     _, dot, suffix = folder.partition(_INSTANCE)
     return owner_of(folder) + dot + suffix
 
@@ -60,7 +60,7 @@ def is_replica_name(folder: str) -> bool:
 
 
 def find_folder(parent: Path, instance: str) -> Path:
-    """An instance's folder in a stored run, whether or not that run escaped device names."""
+    """Find a hospital's folder in a stored run, with or without escaped Windows device names."""
     escaped = parent / replica_name(instance)
     plain = parent / instance.replace("/", _INSTANCE)
     is_plain = plain != escaped and not escaped.exists() and plain.is_dir()
@@ -68,6 +68,6 @@ def find_folder(parent: Path, instance: str) -> Path:
 
 
 def private_file(run: Path, instance: str, name: str) -> str:
-    """The path from a run to a file in an instance's private folder."""
+    """The path of a file in a hospital's private folder, relative to the run."""
     folder = find_folder(run / HOSPITALS_FOLDER, instance)
     return f"{HOSPITALS_FOLDER}/{folder.name}/{name}"

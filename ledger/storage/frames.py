@@ -43,7 +43,7 @@ class TornTail:
 
 
 class ReadError(Violation):
-    """A file breaks the framing. Raise as ``ReadError(code, expected, found, file, offset)``."""
+    """A file has a malformed record: ``ReadError(code, expected, found, file, offset)``."""
 
     @property
     def file(self) -> Path:

@@ -17,7 +17,10 @@ _FORMAT = "tclearn/own-updates/v1"
 
 
 class OwnUpdates(Guard):
-    """The log of one hospital. Like `SignState`, it is closed by any error while writing."""
+    """A hospital's journal of the digests of the updates that it has signed.
+
+    Like `SignState`, it is closed by any error while writing.
+    """
 
     def __init__(self, path: Path | MemoryJournal, *, durable: bool = True) -> None:
         """Open the file and read it.

@@ -18,7 +18,7 @@ RECENT_COUNT_MAX: Final = 512
 
 
 class RecentFiles:
-    """The contents that were put into one store last, the oldest first."""
+    """An in-memory cache of the files most recently added to one blob store, oldest first."""
 
     def __init__(self) -> None:
         self.contents: dict[Digest, bytes] = {}
@@ -26,7 +26,7 @@ class RecentFiles:
         self._size_bytes = 0
 
     def add(self, name: Digest, content: bytes) -> None:
-        """Remember a new content, and drop old ones beyond the limits."""
+        """Cache a new file, and evict the oldest ones beyond the limits."""
         self.contents[name] = content
         self.names[content] = name
         self._size_bytes += len(content)
@@ -34,7 +34,7 @@ class RecentFiles:
             self.drop(next(iter(self.contents)))
 
     def drop(self, name: Digest) -> None:
-        """Forget a content, if it is here."""
+        """Remove a file from the cache, if it is there."""
         content = self.contents.pop(name, None)
         if content is not None:
             del self.names[content]
@@ -42,7 +42,7 @@ class RecentFiles:
 
 
 class RecentBlobs:
-    """One writer's `Blobs`: a recent content is hashed and written once, and not read back."""
+    """A cached blob store: a recent file is hashed and written once, and not read back."""
 
     def __init__(self, store: Blobs, recent: RecentFiles) -> None:
         self._store = store

@@ -1,4 +1,4 @@
-"""The file with which a hospital opens its newest commitment to training records.
+"""The private file that lists the records behind a hospital's newest data commitment.
 
 With each update, a hospital publishes only a salted Merkle root over the records that it trained
 on. This file lists those records and salts, so that an auditor can recompute the root.

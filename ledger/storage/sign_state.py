@@ -52,14 +52,14 @@ _WITNESS_FORMAT = "tclearn/witness/v1"
 
 @dataclass(frozen=True, slots=True)
 class _Floor:
-    """Signatures of the slots below this one are forgotten."""
+    """A journal record which says that signatures of the slots below `floor` are forgotten."""
 
     floor: int
 
 
 @dataclass(frozen=True, slots=True)
 class _Signature:
-    """A signature over anything but a statement, the only one of its kind in its slot."""
+    """A journal record of a signature that is made once per slot and kind, such as an update's."""
 
     slot: int
     kind: str
@@ -89,7 +89,7 @@ class _Proposed:
 
 @dataclass(frozen=True, slots=True)
 class _Justification:
-    """Statements of other nodes, on which the next statement in the file rests."""
+    """A journal record of other nodes' statements that justify this node's next statement."""
 
     slot: int
     name: str
@@ -119,7 +119,10 @@ class ConflictError(LedgerError):
 
 
 class Guard:
-    """The base of all write-ahead guards. A guard locks its journal until it is closed."""
+    """The base class of journals in which a hospital records an action before it takes effect.
+
+    A guard locks its journal file until it is closed.
+    """
 
     def __init__(self, path: Path | MemoryJournal, kind: str, *, durable: bool) -> None:
         self._journal: Journal | MemoryJournal
@@ -145,7 +148,9 @@ class Guard:
 
 
 class SignState(Guard):
-    """The sign-state guard of one node. Use as a context manager; there is one at a time.
+    """Records what a node signs, and refuses to sign anything contradictory, even after a crash.
+
+    Use as a context manager; only one can be open at a time.
 
     After any error but `ConflictError` while writing, it is closed: the state on disk is known only
     after opening it again.
@@ -223,7 +228,7 @@ class SignState(Guard):
     def release_statement(
         self, statement: Statement, preimage: bytes, sign: Callable[[], bytes]
     ) -> bytes:
-        """The signature of a statement: the stored one, or a new one that is on the disk by now.
+        """Sign a statement and store it before returning, or return its stored signature.
 
         Args:
             preimage: The bytes that the signature covers.
@@ -287,7 +292,9 @@ class SignState(Guard):
         return [proposed.proposal for proposed in self._proposed if proposed.slot == slot]
 
     def keep_justification(self, slot: int, name: str, justification: bytes) -> None:
-        """Write a justification with the next new statement, in place of the last of its name.
+        """Stage the messages that justify a vote; they are written with the next new statement.
+
+        They replace the last justification of the same name.
 
         Raises:
             ConflictError: The node has forgotten the slot.
@@ -422,7 +429,7 @@ class SignState(Guard):
 
 
 class WitnessState(Guard):
-    """The size and root of each log that a witness has last cosigned.
+    """A witness's journal of the last checkpoint that it cosigned for each log.
 
     Like `SignState`, it is closed by any error while writing.
     """

@@ -74,7 +74,7 @@ class InclusionProof:
 
 @dataclass(frozen=True, slots=True)
 class LogProofFile:
-    """The proof that a reader needs in addition to a record and a policy.
+    """A record's Merkle inclusion proof with a signed checkpoint, as stored in a proof file.
 
     Raises:
         LogProofError: A field cannot be written to the file.

@@ -78,12 +78,12 @@ def detect_format(core: Mapping[str, Any], writer: str | None = None) -> Format:
 
 
 def is_released(unreleased: str | None) -> bool:
-    """Whether a genesis with this mark is of a released format, which this tclearn can audit."""
+    """Whether this value of `Genesis.unreleased` stands for a released, auditable format."""
     return unreleased in (None, RELEASE_MARK)
 
 
 def check_draft(core: Any) -> None:
-    """Check that the map of an unreadable genesis is not of a draft format.
+    """Raise a version error if a genesis that failed to decode is of an unreleased format.
 
     Raises:
         Violation: ``BAD_VERSION``.
@@ -104,7 +104,7 @@ def _describe_writer(number: object, writer: str | None) -> str:
 
 
 def find_writer(seal: Any) -> str | None:
-    """The version of tclearn in the launch of a decoded seal; later formats keep it there."""
+    """Read from a decoded genesis seal which tclearn wrote it; later formats keep it there."""
     value = seal
     for name in ("launch", "environment", "tclearn"):
         value = value.get(name) if type(value) is dict else None

@@ -37,8 +37,9 @@ class Format:
     notices_change_members: bool = True
     """Whether membership notices change the deciding members; otherwise they are only recorded."""
     rejection_clears_count: bool = True
-    """Whether a rejected quarantine clears the count that led to it, and only a model's proposer is
-    responsible for it. Otherwise every rejected model counts against its only author."""
+    """Whether a rejected quarantine request resets the member's count of rejected models, and a
+    model counts only against a sole author who also proposed it. Otherwise every rejected model
+    counts against its only author."""
     has_launch: bool = True
     """Whether the genesis seal has a launch; otherwise the genesis has the environment."""
     has_restarts: bool = True
@@ -62,6 +63,7 @@ class Format:
     rekeys_after_losses: bool = True
     """Whether a rejected model, or a round lost before its collection, can make new keys due."""
     draws_only_invited: bool = True
-    """Whether a short invitation of trainers shortens the draw; otherwise others fill it."""
+    """Whether inviting few trainers reduces the number that are drawn; otherwise other hospitals
+    fill the remaining places."""
     offsets_risks: bool = True
     """Whether a private model's predictions and test results correct its mean risk."""

@@ -18,8 +18,8 @@ from .format import Map
 from .v6 import FORMAT_6
 
 RELEASE_MARK: Final = "a6157697b80ae6f6"
-"""The value of ``unreleased`` in every genesis of 0.2.0, which was released with the mark of its
-last draft. It means format 5 for ever; any other value is that of an earlier draft."""
+"""The value of ``unreleased`` in every genesis written by 0.2.0, which shipped with the marker of
+its last draft. It always means format 5; any other value marks an earlier draft."""
 
 
 def _upgrade(core: Map) -> Map:
