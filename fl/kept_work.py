@@ -29,35 +29,35 @@ Inputs: TypeAlias = Callable[[], Value]
 
 
 class Store(Protocol):
-    """Results by the digest of their inputs. Any thread may call it."""
+    """Storage for results, keyed by the digest of their inputs. Any thread may call it."""
 
     def read(self, key: Digest) -> Sequence[bytes] | None:
-        """A result of an earlier attempt; None if it is missing or damaged."""
+        """Load a result that an earlier attempt at the run stored; None if missing or damaged."""
         ...
 
     def write(self, key: Digest, parts: Sequence[bytes]) -> None:
-        """Keep a result for later attempts."""
+        """Store a result for later attempts at the run."""
         ...
 
     def discard(self, name: Digest) -> None:
-        """Free a large part, given its SHA-256; the results that have it then count as missing."""
+        """Delete a large part of a result by its SHA-256; results with it then count as missing."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Form[Result]:
-    """How a kind of result is stored."""
+    """A serialiser: how one kind of result is converted to bytes and back."""
 
     write: Callable[[Result], Sequence[bytes]]
-    """Gives the parts of a result. A file that a ledger may name should be a part of its own."""
+    """Serialises a result into parts. A file that a ledger may name should be a separate part."""
     read: Callable[[Sequence[bytes]], Result]
-    """Gives back exactly the result that was written."""
+    """Restores exactly the result that was written."""
 
 
 JSON: Final[Form[Any]] = Form(
     lambda value: [json.dumps(value).encode()], lambda parts: json.loads(parts[0])
 )
-"""The form of numbers, lists and None."""
+"""The serialiser for numbers, lists and None."""
 
 
 def _read_tensors(part: bytes) -> Weights:
@@ -69,7 +69,7 @@ TENSORS: Final[Form[Sequence[Weights]]] = Form(
     lambda groups: [to_bytes(tensors) if tensors else b"" for tensors in groups],
     lambda parts: [_read_tensors(part) for part in parts],
 )
-"""The form of several mappings of tensors, such as models."""
+"""The serialiser for a sequence of mappings of tensors, such as models."""
 
 _STORE: Final[ContextVar[Store | None]] = ContextVar("kept_work", default=None)
 _SAMPLE_NAMES: Final[WeakKeyDictionary[Samples, Digest]] = WeakKeyDictionary()
@@ -77,7 +77,7 @@ _SAMPLE_NAMES: Final[WeakKeyDictionary[Samples, Digest]] = WeakKeyDictionary()
 
 @contextmanager
 def keeping(store: Store | None) -> Iterator[None]:
-    """Keep the results of this context in a store; None keeps nothing."""
+    """Within this context, save results to `store` and load them from it; None saves nothing."""
     token = _STORE.set(store)
     try:
         yield
@@ -86,15 +86,15 @@ def keeping(store: Store | None) -> Iterator[None]:
 
 
 def current_store() -> Store | None:
-    """The store of the innermost `keeping`."""
+    """Return the store set by the innermost `keeping` context, if any."""
     return _STORE.get()
 
 
 class Entry[Result]:
-    """The place of one result, for a computation that ends later or in another process."""
+    """A handle to one stored result, for a computation that ends later or in another process."""
 
     def __init__(self, form: Form[Result], inputs: Inputs, store: Store | None = None) -> None:
-        """Find the result in `store`, by default that of the innermost `keeping`."""
+        """Look the result up in `store`, by default that of the innermost `keeping` context."""
         self._form = form
         self._store = store or _STORE.get()
         self.key = Digest(b"") if self._store is None else digest("tclearn/work/v1", inputs())
@@ -103,11 +103,11 @@ class Entry[Result]:
 
     @property
     def is_kept(self) -> bool:
-        """Whether an earlier attempt has finished the computation."""
+        """Whether an earlier attempt at the run has stored the result."""
         return self._parts is not None
 
     def recall_or(self, compute: Callable[[], Result]) -> Result:
-        """Return the kept result; if there is none, compute and keep it."""
+        """Load the stored result; if there is none, compute and store it."""
         if self._parts is not None:
             return self._form.read(self._parts)
         result = compute()
@@ -117,12 +117,12 @@ class Entry[Result]:
 
 
 def remember[Result](form: Form[Result], inputs: Inputs, compute: Callable[[], Result]) -> Result:
-    """Return the result that an earlier attempt has kept; otherwise compute and keep it."""
+    """Load a result that an earlier attempt at the run stored, or else compute and store it."""
     return Entry(form, inputs).recall_or(compute)
 
 
 def name_samples(samples: Samples) -> Digest:
-    """The digest of a set, which is computed only once."""
+    """Return the digest of a set's rows and patients, for cache keys; it is computed only once."""
     if samples not in _SAMPLE_NAMES:
         patients = b"" if samples.patients is None else samples.patients.tobytes()
         _SAMPLE_NAMES[samples] = sha256(samples_digest(samples) + patients)

@@ -25,7 +25,7 @@ class LruCache[Value]:
         return key in self._entries
 
     def get_or_compute(self, key: Hashable, compute: Callable[[], Value]) -> Value:
-        """Return the value that is kept for a key, or else compute it."""
+        """Return the cached value for a key, or else compute and cache it."""
         if (entry := self._entries.pop(key, None)) is not None:
             self._entries[key] = entry  # which is now the most recent
             return entry[0]

@@ -19,8 +19,11 @@ GRID_STEP: Final = 2.0**-24
 keep the noise of a sum that cancels. With a step relative to the largest value, one huge weight
 would round all learning away."""
 _ROUNDING_OFFSET: Final = 0.4993819660112501
-"""Nearly 0.5, but not a simple fraction, because means of rounded values often hit those
-exactly."""
+"""The offset that is added before rounding down.
+
+It is nearly 0.5, but not a simple fraction, because means of rounded values often hit those
+exactly.
+"""
 _NORMAL_BLOCK: Final = 16
 """How many uniform random numbers torch converts to normal ones at a time."""
 

@@ -101,7 +101,7 @@ class Quantizer:
 
     @property
     def parts(self) -> tuple[tuple[int, int], ...]:
-        """The layers; without any, the whole vector is one."""
+        """The length and norm bound of each layer or, without layers, of the whole vector."""
         return self.layers or ((self.length, self.bound),)
 
     def radius(self, length: int, bound: int) -> float:
@@ -217,14 +217,14 @@ def rounding_error(quantizer: Quantizer, delta: torch.Tensor, values: NDArray[np
 
 
 def _split(quantizer: Quantizer, values: NDArray[np.float64]) -> list[NDArray[np.float64]]:
-    """Return views of the parts."""
+    """Split a vector into views, one for each of the quantiser's `parts`."""
     return np.split(values, np.cumsum([length for length, _ in quantizer.parts])[:-1])
 
 
 def _round_unbiased(
     scaled: NDArray[np.float64], bound: int, rng: np.random.Generator
 ) -> NDArray[np.int64]:
-    """Round up with the probability of the fraction; again if the result is too long."""
+    """Round stochastically, and retry while the norm exceeds `bound`; at last, truncate."""
     for _ in range(ATTEMPTS_MAX):
         values = np.floor(scaled + rng.random(len(scaled))).astype(np.int64)
         if int(values @ values) <= bound**2:

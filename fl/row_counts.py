@@ -1,4 +1,4 @@
-"""Accounts for every row of a data set."""
+"""Counts how many rows of a data set were read, dropped, withdrawn and used."""
 
 from dataclasses import dataclass
 

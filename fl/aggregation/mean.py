@@ -46,7 +46,7 @@ def fedavg(updates: Iterable[Update]) -> torch.Tensor:
 
 
 def _average_block(updates: Sequence[Update], start: int, stop: int) -> torch.Tensor:
-    """The mean of a range of parameters, which fits the caches in float64."""
+    """Return the weighted mean of one range of parameters, small enough for the CPU caches."""
     # NumPy's sum would keep another one of two NaNs, and so change a diverged model's digest.
     total = torch.zeros(stop - start, dtype=torch.float64)
     for update in updates:

@@ -29,7 +29,7 @@ honest update and their mean."""
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _BackdoorLoss:
-    """The loss on records as they are, plus the weighted loss on their triggered copies."""
+    """The loss on clean records, plus the weighted loss on copies that carry the trigger."""
 
     spec: ModelSpec
     clean: Samples
@@ -58,7 +58,7 @@ class _BackdoorLoss:
 def adaptive_backdoor_attack(
     scene: AttackerKnowledge, mark: Callable[[Samples], Samples], weight: float
 ) -> torch.Tensor:
-    """Return the update [n_params] that plants a trigger best, among those that pass.
+    """Return the update [n_params] that plants a trigger best and still passes the defences.
 
     If none passes, or the colluders have no records to mark, return the mean of the honest updates.
 

@@ -14,7 +14,10 @@ from ..models.model import ModelSpec, flatten, shapes, statistics_mask
 from .collusion import AttackerKnowledge
 
 _ERASED_BIAS: Final = -0.1
-"""At exactly zero, the rounding of an update would switch some ReLU units on again."""
+"""The value to which the `erase` attack sets biases.
+
+At exactly zero, the rounding of an update would switch some ReLU units on again.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +32,7 @@ class Part:
 
 
 def list_layers(spec: ModelSpec) -> dict[str, Part]:
-    """The entries of each tensor, such as `layers.00.bias`, and of each module: `layers.00`."""
+    """Map each tensor (`layers.00.bias`) and module (`layers.00`) to its range in a flat update."""
     layers: dict[str, Part] = {}
     start = 0
     for name, shape in shapes(spec).items():
@@ -45,7 +48,7 @@ def list_layers(spec: ModelSpec) -> dict[str, Part]:
 
 
 def find_typical(scene: AttackerKnowledge) -> torch.Tensor:
-    """The median of the honest updates in each weight; without any, the attackers' own update."""
+    """Return the coordinate-wise median of the honest updates, or else the colluders' mean."""
     if len(scene.honest) == 0:
         return scene.own.mean(0)
     return scene.honest.median(0).values

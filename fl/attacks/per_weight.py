@@ -18,7 +18,7 @@ _BISECTIONS: Final = 8
 
 
 def per_weight_attack(scene: AttackerKnowledge) -> torch.Tensor:
-    """Return the update within the range of the honest ones that most raises the loss on G.
+    """Return the update, within the honest range, that most raises the shared validation loss.
 
     The hospitals may reject the resulting model. If the colluders know only the updates, return the
     mean of the honest ones.

@@ -18,13 +18,13 @@ from ..models.model import ModelSpec, flatten, shapes
 from ..models.net import Net
 
 _CANCELLED_SHARE_MAX: Final = 1e-3
-"""A shift cancels if it has less than this share of the effect that opposite shifts have."""
+"""The share of the effect of opposite shifts below which equal shifts count as cancelling."""
 
 
 def alie_attack(
     honest: torch.Tensor, deviations: float, spec: ModelSpec | None = None
 ) -> torch.Tensor:
-    """Return the mean, less a number of standard deviations in each coordinate."""
+    """Return the "a little is enough" update: the honest mean minus some standard deviations."""
     return honest.mean(0) - deviations * _find_shift(honest, spec)
 
 

@@ -22,7 +22,9 @@ _BISECTIONS: Final = 4
 def tune_attack(
     attack: Callable[[AttackerKnowledge, float], torch.Tensor], scene: AttackerKnowledge
 ) -> torch.Tensor:
-    """Return the update of an attack at its best strength, in which the attack must be affine.
+    """Search for an attack's most harmful strength, and return its update at that strength.
+
+    The attack's update must be an affine function of the strength.
 
     Raises:
         SpecError: The colluders know only the updates.

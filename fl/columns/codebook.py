@@ -18,12 +18,12 @@ class Entry(NamedTuple):
     label: str
     """Empty if that file writes the code without a label."""
     value: str
-    """The cell that training has read: the label or the code, or empty for a missing value."""
+    """The value that training used: the label or the code, or empty for a missing value."""
 
 
 @dataclass(frozen=True, slots=True)
 class Codebook:
-    """The entries of a column. If sites differ, a code or a label has several."""
+    """The codes and labels of a column. If sites differ, a code or a label has several entries."""
 
     entries: tuple[Entry, ...] = ()
     uses_labels: bool = False
@@ -35,7 +35,7 @@ class Codebook:
         return pairs[1][1] if [code for code, _ in pairs] == ["0", "1"] else None
 
     def restricted_to(self, values: Collection[str]) -> "Codebook":
-        """Return the codebook without the names of any other values."""
+        """Return a codebook that names only these values, and discloses no other category."""
         kept = [entry for entry in self.entries if entry.value in values]
         # Without an entry, such a code would be read as a boolean, or as another site's category.
         ambiguous_codes = {"0", "1", *values, *(entry.code for entry in kept)}

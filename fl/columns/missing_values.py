@@ -14,7 +14,7 @@ _NUMBER: Final = re.compile(r"[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?", re.ASCII
 
 
 def as_number(text: str) -> int | float | None:
-    """Parse a name as a number, if it is one: `1.0` is 1."""
+    """Parse a short text as a number, or return None; a whole number such as `1.0` gives an int."""
     if len(text) > NUMBER_CHARACTERS_MAX or not _NUMBER.fullmatch(text):
         return None
     value = float(text)

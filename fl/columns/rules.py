@@ -61,6 +61,6 @@ class ColumnRule:
     """Whether a positive code such as 9 = "Not tested" is missing if it lies below the values."""
 
     def restricted_to(self, categories: Iterable[str]) -> "ColumnRule":
-        """Return the rule without the names of any other categories."""
+        """Return the rule with a codebook that names only these categories and missing values."""
         values = {"", *categories, *self.gaps.texts}
         return replace(self, codebook=self.codebook and self.codebook.restricted_to(values))

@@ -17,7 +17,10 @@ _PLACEHOLDER_YEARS: Final = 20
 
 
 def blocks_by_date(days: Measurements, first: float, blocks_per_year: int) -> Labels:
-    """The block of each row, int64[n]. The oldest fraction `first` of the rows is block 0."""
+    """Assign each row to a batch of arrivals by its date, int64[n].
+
+    The oldest fraction `first` of the rows is block 0.
+    """
     start = np.quantile(days, first, method="inverted_cdf")
     periods = np.ceil((days - start) * blocks_per_year / DAYS_PER_YEAR)
     return np.asarray(np.maximum(periods, 0), np.int64)
@@ -29,7 +32,7 @@ def format_day(day: float) -> str:
 
 
 def find_placeholder_days(days: Measurements) -> list[float]:
-    """Return the first and the last date, each if it lies decades from all others."""
+    """Find likely placeholder dates: the earliest and the latest, if decades from all others."""
     distinct = np.unique(days)
     is_far = np.diff(distinct) > _PLACEHOLDER_YEARS * DAYS_PER_YEAR
     return [float(distinct[end]) for end in (0, -1) if len(distinct) > 2 and is_far[end]]
@@ -42,7 +45,9 @@ def blocks_by_rate(
     shift: float,
     rng: np.random.Generator,
 ) -> Labels:
-    """The block of each row, int64[n]. All rows of a patient arrive together.
+    """Assign each row to a batch of arrivals at a constant rate, int64[n].
+
+    All rows of a patient arrive together.
 
     Args:
         patients: The patient of each row.
@@ -66,7 +71,7 @@ def blocks_by_rate(
 
 
 def first_block(division: Division, blocks: Labels) -> Division:
-    """The part of a division that is there from the start."""
+    """Restrict every set of a split to block 0, the rows that are there from the start."""
 
     def early(rows: Rows) -> Rows:
         return rows[np.flatnonzero(blocks[rows] == 0)]
@@ -78,7 +83,7 @@ def first_block(division: Division, blocks: Labels) -> Division:
 
 
 def apply_drift(features: Features, amounts: Measurements, direction: Measurements) -> Features:
-    """Features float32[n, d] as a drifting scanner measures them.
+    """Return features float32[n, d] with the gain and offset of a drifting scanner applied.
 
     Args:
         features: Without drift.

@@ -25,7 +25,7 @@ def breast_cancer() -> Dataset:
 
 @cache
 def _read_wdbc() -> tuple[tuple[str, ...], NDArray[np.float64]]:
-    """The names of the features, and the rows; every replication of a study asks for them."""
+    """Read and cache the feature names and the rows, which every replication of a study needs."""
     with _WDBC.open(encoding="utf-8") as table:
         names = tuple(table.readline().rstrip("\n").split(",")[:-1])
         return names, np.loadtxt(table, delimiter=",")

@@ -36,12 +36,12 @@ Normalisation = Literal["image", "channel", "bit-depth", "ct"]
 (`bit-depth`), or their labelled pixels (`ct`)."""
 
 EAGER_BYTES_MAX: Final = 2**26
-"""The float32 features of all images of a data set are kept in memory up to this size."""
+"""The largest total size of a data set's float32 image features that is kept in memory."""
 
 
 @dataclass(frozen=True, slots=True, eq=False, weakref_slot=True)
 class Samples:
-    """Rows of features with a class each; the arrays are seen through read-only views."""
+    """Preprocessed rows of features, each with a class. Features and labels are read-only views."""
 
     features: AnyFeatures
     """float32[n, d]; for a large set of images, they are computed when they are read."""
@@ -220,7 +220,7 @@ class Dataset:
         return self.task.output_shape(self.targets)
 
     def with_task(self, task: Task) -> "Dataset":
-        """Return the data for a task, whose strata become the classes.
+        """Return the data set for a task; the task's strata replace the class labels.
 
         Raises:
             DataError: The targets do not fit the task.
@@ -250,7 +250,7 @@ class Dataset:
         return Samples(features, self.labels[rows], patients, gaps, targets, rows)
 
     def as_test_set(self, samples: Samples) -> Samples:
-        """Return samples of this data set that are scored on the masks in its files."""
+        """Attach the full-size masks from the files to some samples, for scoring the test set."""
         if not self.file_masks or samples.source_rows is None:
             return samples
         return replace(samples, file_masks=[self.file_masks[row] for row in samples.source_rows])
@@ -323,5 +323,5 @@ def samples_digest(samples: Samples) -> Digest:
 
 
 def little_endian(values: Targets) -> Targets:
-    """Return an array in the layout that is hashed."""
+    """Return an array as contiguous little-endian values, the layout that is hashed."""
     return np.ascontiguousarray(values, dtype=values.dtype.newbyteorder("<"))

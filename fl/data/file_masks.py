@@ -1,4 +1,4 @@
-"""Keeps masks in the size of their files, so that the test set is scored on the user's own."""
+"""Keeps segmentation masks at their original size, so that the test set is scored on those."""
 
 import zlib
 from dataclasses import dataclass, field

@@ -6,7 +6,7 @@ from .dataset import Labels, Rows
 
 
 def group_positions(keys: Labels) -> dict[int, Rows]:
-    """Return the positions of each key that occurs; both ascend."""
+    """Map each distinct key to the positions at which it occurs; keys and positions ascend."""
     order = np.argsort(keys, kind="stable")
     distinct, starts = np.unique(keys[order], return_index=True)
     return dict(zip(distinct.tolist(), np.split(order, starts)[1:], strict=True))

@@ -12,7 +12,7 @@ class FeatureSource(Protocol):
     """A data set with its preprocessing."""
 
     def features(self, rows: npt.NDArray[np.int64]) -> npt.NDArray[np.float32]:
-        """Return the features of some rows; those of a row depend on no other."""
+        """Return the features of some rows; a row's features do not depend on the other rows."""
 
     def restricted_to(self, rows: npt.NDArray[np.int64]) -> "FeatureSource":
         """Return a source that holds only these rows, numbered from 0."""
@@ -40,7 +40,7 @@ class LazyFeatures:
         return len(self.rows), self.width
 
     def __reduce__(self) -> tuple[type["LazyFeatures"], tuple[Any, ...]]:
-        """A worker process receives these rows, and not those of other hospitals."""
+        """Pickle only these rows, so that a worker process gets none of other hospitals."""
         restricted_source = self._source.restricted_to(self.rows)
         return LazyFeatures, (restricted_source, np.arange(len(self.rows)), self.width)
 

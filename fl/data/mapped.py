@@ -21,7 +21,7 @@ BLOCK_BYTES: Final = 2**22
 def gather(
     blocks: Iterable[npt.NDArray[Any]], shape: tuple[int, ...], dtype: npt.DTypeLike
 ) -> npt.NDArray[Any]:
-    """Return a read-only array of the values in `blocks`, one block after the other.
+    """Concatenate blocks of values into a read-only array, memory-mapped if it is large.
 
     The file of a large array has no name: it disappears with the array or the process.
 

@@ -33,8 +33,11 @@ class ModelInputs:
     rules: Mapping[int, ColumnRule]
     """How the cells of a table were read, by the number of the column."""
     file_options: Mapping[str, str]
-    """The `encoding` and the `sheet` of the training files, as far as they were declared, and
-    `cells`, `decimals` and `long_decimals` under the switches of `Semantics` that models store."""
+    """The options with which the training files were read.
+
+    They are `encoding` and `sheet`, as far as they were declared, and `cells`, `decimals` and
+    `long_decimals` under the switches of `Semantics` that models store.
+    """
     categories: Mapping[int, tuple[str, ...]]
     """All categories of each categorical column. They are private: a rare one may identify a
     patient."""
@@ -57,7 +60,7 @@ class ModelInputs:
 
 
 def with_image_files(inputs: ModelInputs, column: str | None) -> ModelInputs:
-    """Return the inputs of a run on image files, which state what an array must be instead."""
+    """Mark the inputs as coming from image files, and describe the equivalent array layout."""
     _, *sides = inputs.description["image_shape"]
     size = " x ".join(map(str, sides))
     if len(sides) == 3:
@@ -82,7 +85,10 @@ def extract_inputs(fitted: FittedPreprocessing) -> ModelInputs:
 def describe_inputs(
     fitted: FittedPreprocessing, task: Task, output_shape: tuple[int, ...]
 ) -> ModelInputs:
-    """Like `extract_inputs`, but from a task and an output shape, without rows."""
+    """Build the `ModelInputs` of a fitted preprocessing, given the task and the output shape.
+
+    Unlike `extract_inputs`, it needs no rows.
+    """
     data = fitted.dataset
     return ModelInputs(
         description=_describe(fitted, task, output_shape),
@@ -170,7 +176,7 @@ def _describe(
 
 
 def _add_other(column: dict[str, Any], markers: list[float]) -> None:
-    """Give a column's pooled categories a code that means nothing else."""
+    """Give a column's pooled "other" category an unused negative code, and note its `markers`."""
     used_codes = {*column.setdefault("categories", {}).values(), *markers}
     column["other"] = next(code for code in itertools.count(-1, -1) if code not in used_codes)
     if markers:

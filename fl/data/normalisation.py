@@ -30,7 +30,7 @@ CT_SAMPLES_MAX: Final = 10_000
 """The most labelled pixels that are sampled from one image, evenly spaced."""
 
 DEPTH_LIMITS: Final = (1 / 4, 1 / 16, 1 / 64, 1 / 256)
-"""The parts of the range of 16 bits that pictures of 14, 12, 10 and 8 bits stay below."""
+"""The maxima of 14-, 12-, 10- and 8-bit pictures, as fractions of the 16-bit range."""
 
 _AIR_HU: Final = -900
 """Air has about -1000 Hounsfield units; the values of MRI are rarely negative."""

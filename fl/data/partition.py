@@ -76,7 +76,7 @@ def partition_patients(
     partition: Partition,
     rng: np.random.Generator,
 ) -> list[Rows]:
-    """Divide patients over the hospitals, at least `SAMPLES_MIN` to each.
+    """Assign patients to the hospitals, at least `SAMPLES_MIN` to each.
 
     Args:
         labels: The class of each patient.

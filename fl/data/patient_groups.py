@@ -13,8 +13,11 @@ from .dataset import Dataset, Labels, Rows
 from .mapped import row_blocks
 
 REPEATS_MAX = 0.1
-"""The largest share of identical rows that counts as duplicates. Above it, identical rows are
-different patients, which new work has to confirm unless chance explains them."""
+"""The largest share of identical rows that still counts as duplicates.
+
+Above it, identical rows are taken for different patients. Before a new run, the user has to confirm
+that unless chance explains them.
+"""
 
 
 class PatientGroups(NamedTuple):
@@ -62,7 +65,7 @@ def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGrou
 
 
 def count_patients_by_class(labels: Labels, of_rows: Rows) -> Labels:
-    """Return for each class how many patients have a row of it, given both for each row."""
+    """Count the patients with a row of each class, given each row's class and patient."""
     class_count = labels.max() + 1
     return np.bincount(np.unique(of_rows * class_count + labels) % class_count)
 

@@ -1,4 +1,4 @@
-"""Finds the categories that get no feature: those that G lacks, and the rare ones.
+"""Finds the categories that get no feature: rare ones, and those absent from validation set G.
 
 A model has a named feature for each category, and an export lists these names. The name of a rare
 category would disclose a patient's own value, so it needs a minimum number of patients, as in the

@@ -27,7 +27,7 @@ class RareNumbers:
 
 
 def find_rare_numbers(dataset: Dataset, rows: Rows) -> RareNumbers:
-    """Find the numeric columns of a table that vary in too few of the patients of some rows.
+    """Find the numeric columns that too few patients have a value in, or an unusual value.
 
     Raises:
         DataError: The rows have too few patients for any statistic.
@@ -43,7 +43,7 @@ def find_rare_numbers(dataset: Dataset, rows: Rows) -> RareNumbers:
         )
 
     def count_patients(cells: NDArray[np.bool_]) -> NDArray[np.int64]:
-        """For bool[n, d], the patients with a true cell in each column, however many visits."""
+        """Count, for each column of bool[n, d], the distinct patients with a true cell."""
         counts: NDArray[np.int64] = np.logical_or.reduceat(cells, starts, axis=0).sum(axis=0)
         return counts
 

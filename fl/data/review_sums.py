@@ -27,7 +27,7 @@ _SAMPLING_ERRORS: Final = 4.0
 
 @dataclass(frozen=True, slots=True)
 class BlockSums:
-    """All that reviewers learn of a block."""
+    """The summary statistics of a batch of records, which are all that reviewers see of it."""
 
     row_count: int
     gap_ppm: int = 0
@@ -67,7 +67,7 @@ def image_sums(samples: Samples) -> BlockSums:
 
 
 def table_sums(samples: Samples, global_set: Samples) -> BlockSums:
-    """Summarise the rows of a table; G says what is usual."""
+    """Summarise a table's rows for review; the shared validation set defines the usual range."""
     values = samples.features[:].astype(np.float64)
     low, high = global_set.features[:].min(axis=0), global_set.features[:].max(axis=0)
     margin = np.where(high > low, (high - low) / 2, np.inf)
@@ -106,7 +106,7 @@ def is_well_formed(sums: BlockSums, width: int) -> bool:
 
 
 def find_defects(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) -> BlockDefects:
-    """Review well-formed sums against G and those of the other hospitals."""
+    """Rate a batch's well-formed sums against the shared set and the other hospitals' sums."""
     return BlockDefects(
         gaps=sums.gap_ppm / 1e6,
         outliers=sums.outlier_count / sums.row_count,
@@ -117,7 +117,7 @@ def find_defects(sums: BlockSums, others: Sequence[BlockSums], global_set: Sampl
 
 
 def _drift(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) -> float:
-    """How far the worst column is beyond what is tolerated, mapped to [0, 1).
+    """Measure how far a batch's most shifted column exceeds the tolerated drift, from 0 to 1.
 
     The distance is that between (mean, deviation) and the median of these over G and the other
     hospitals, which a minority cannot move far. If it exceeds the tolerance by x standard

@@ -58,11 +58,14 @@ class RecordSet:
     _selections: dict[bytes, Samples] = field(default_factory=dict, init=False)
 
     def rows(self, block_count: int, round_number: int) -> Rows:
-        """The rows of the first blocks that have consent in a round; in round 0 all have."""
+        """Return the rows in the first `block_count` batches whose patients consent in a round.
+
+        In round 0, all patients do.
+        """
         return np.flatnonzero((self.blocks < block_count) & (round_number < self.withdrawn_from))
 
     def at(self, block_count: int, round_number: int) -> Samples:
-        """Return `rows` as samples; the result is cached while the rows do not change."""
+        """Return the samples that `rows` selects; they are cached while the selection holds."""
         rows = self.rows(block_count, round_number)
         key = rows.tobytes()
         if key not in self._selections:
@@ -133,7 +136,7 @@ class Timeline:
         )
 
     def count_rows(self, round_number: int) -> RowCounts:
-        """Account for the rows of a run that ends with this round."""
+        """Count the rows read, dropped, never arrived, withdrawn and used by a run's last round."""
         hospital_sets = (*self.train, *self.local, *self.experts, self.global_set)
         sets = [(record_set, self.available(round_number)) for record_set in hospital_sets]
         sets.append((self.test_set, self.arrived(round_number)))

@@ -35,7 +35,11 @@ def hits(spec: ModelSpec, weights: Weights, samples: Samples) -> Hits:
 
 
 def trigger_effect(spec: ModelSpec, weights: Weights, samples: Samples, target: Target) -> int:
-    """Return the share of the other classes that only the trigger moves to the target, in ppm."""
+    """Measure a backdoor's success rate, in millionths.
+
+    It is the share of the rows outside the target class that the model assigns to that class with
+    the trigger, but not without it.
+    """
     others = samples.take(np.flatnonzero(samples.labels != target.label))
     if not len(others):
         return 0

@@ -16,7 +16,7 @@ _MILLION = 1_000_000
 
 
 def attack_radius(bound: float, updates: int, faulty: int) -> float:
-    """Return how far f authors can move the mean of bounded updates."""
+    """Return how far `faulty` attackers can move the mean of updates whose norms are bounded."""
     return 2 * faulty * bound / updates
 
 

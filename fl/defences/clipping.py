@@ -15,7 +15,7 @@ from ..update import l2_norm, l2_norms
 
 
 def find_radius(norms: Sequence[float], faulty_count: int) -> float:
-    """The lower median of some norms, or half of the (f + 1)-th largest if that is more."""
+    """Return the clipping radius: the lower median norm, or half the (f + 1)-th largest if more."""
     ordered = sorted(norms)
     median = ordered[(len(ordered) - 1) // 2]
     if len(ordered) <= faulty_count:
@@ -25,13 +25,13 @@ def find_radius(norms: Sequence[float], faulty_count: int) -> float:
 
 
 def find_factors(norms: Sequence[float], faulty_count: int) -> list[float]:
-    """The factor, at most 1, that shortens each of some norms to their radius."""
+    """Return the factor, at most 1, that clips each norm to the radius from `find_radius`."""
     radius = find_radius(norms, faulty_count)
     return [radius / norm if norm > radius else 1.0 for norm in norms]
 
 
 def clip_updates(spec: ModelSpec, updates: torch.Tensor, faulty_count: int) -> None:
-    """Shorten finite updates float32[m, n_params] in place, to the radius of their norms.
+    """Clip finite updates float32[m, n_params] in place, to the radius from `find_radius`.
 
     Running statistics have a radius of their own. They can change ten times as much as the weights,
     and an attacker could otherwise spend that length on the weights.

@@ -45,7 +45,7 @@ def without_statistics(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
 def train_guide(
     spec: ModelSpec, base: torch.Tensor, root_set: Samples, training: TrainingSpec
 ) -> torch.Tensor:
-    """Return the guide of the round of `training`, float32[n_params]; zero if it diverges."""
+    """Train the round's reference update on the root set, float32[n_params]; 0 if it diverges."""
     # Shuffle by the round number alone: attackers could influence any other source of a seed.
     keys = np.array([training.round_number], dtype=np.uint64)
     trained = learn(spec, base[None], [root_set], keys, training)[0]

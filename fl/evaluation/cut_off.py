@@ -28,7 +28,7 @@ class CutOff:
     log_odds: float
     """The output for the second class minus that for the first."""
     risk_offset: float = 0.0
-    """What the model's predictions add to those log odds."""
+    """The calibration offset that the model's predictions add to `log_odds`."""
 
     @property
     def probability(self) -> float:

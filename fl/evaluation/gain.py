@@ -114,7 +114,7 @@ class SquaredErrors(Assignment):
 
 
 def estimate_leads(joint: Assignment, rivals: Sequence[Assignment], score: Score) -> list[Estimate]:
-    """Return the lead, or difference in score, of `joint` over each rival."""
+    """Estimate by how much `joint` outscores each rival approach, with a 95 % interval."""
     leads = _measure_leads(joint, rivals, score)
     if leads is None:
         return [(None, None)] * len(rivals)
@@ -144,7 +144,7 @@ def estimate_leads(joint: Assignment, rivals: Sequence[Assignment], score: Score
 
 
 def combine_leads(estimates: Sequence[Estimate]) -> Estimate:
-    """Return the lead over the best rival. Its interval is above zero only if each one is."""
+    """Return the score difference to the best rival; its interval is above zero only if all are."""
     lead = min((lead for lead, _ in estimates if lead is not None), default=None)
     intervals = [interval for _, interval in estimates if interval is not None]
     if not intervals:

@@ -34,7 +34,7 @@ from ..models.model_cache import OUTPUT_BYTES_MAX
 from ..models.weight_names import name_weights
 
 _CHEAP_PRODUCTS_MAX: Final = 10**7
-"""The most rows times weights for which a logistic model or an mlp is simply computed again."""
+"""The largest rows times weights at which a logistic model or an mlp has no cache of outputs."""
 _SHARE_BYTES_MAX: Final = 2**26
 """The most bytes of rows and outputs that are handled together, unless one batch is larger."""
 
@@ -45,13 +45,13 @@ class _PendingOutputs(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Helpers:
-    """Other processes that compute shares of a set."""
+    """Worker processes that compute a model's outputs on parts of a set."""
 
     count: int
     begin: Callable[..., _PendingOutputs]
-    """Begins the call of a function with some arguments in one of them."""
+    """Starts a call of a function, with the given arguments, in one of the workers."""
     rows_min: int
-    """The fewest rows that are worth sending a model for."""
+    """The fewest rows for which it pays to send a model to a worker."""
 
 
 _HELPERS: Final[ContextVar[Helpers | None]] = ContextVar("helpers", default=None)
@@ -100,7 +100,7 @@ def predict(
 def predict_ahead(
     spec: ModelSpec, models: Iterable[torch.Tensor], count: int, samples: Samples
 ) -> Iterator[torch.Tensor]:
-    """Yield `count` flattened models unchanged, while helpers compute the outputs of the next ones.
+    """Yield `count` flat models unchanged, while workers precompute the next ones' outputs.
 
     `predict` then finds the outputs in the cache. A helper that takes a whole model is sent fewer
     weights than one that takes a share of each, and waits for no other helper. The last models are
@@ -156,14 +156,14 @@ def _count_output_bytes(spec: ModelSpec) -> int:
 
 
 def _count_share_rows(spec: ModelSpec, samples: Samples) -> int:
-    """The most rows that are handled together, in whole batches."""
+    """Return the most rows that are computed together, a multiple of the batch size."""
     batch_size = rows_per_batch(spec)
     row_bytes = count_row_bytes(samples) + _count_output_bytes(spec)
     return batch_size * max(1, _SHARE_BYTES_MAX // (batch_size * row_bytes))
 
 
 def _find_helpers(spec: ModelSpec, samples: Samples, share_count: int) -> Helpers | None:
-    """The helpers, if a set is worth sending to them in so many shares."""
+    """Return the worker processes if it pays to send them a set in `share_count` parts."""
     helpers = _HELPERS.get()
     if helpers is None or len(samples) < share_count * helpers.rows_min or is_cheap(spec, samples):
         return None
@@ -172,7 +172,7 @@ def _find_helpers(spec: ModelSpec, samples: Samples, share_count: int) -> Helper
 
 
 def _compute_shares(spec: ModelSpec, weights: Weights, samples: Samples) -> Iterator[torch.Tensor]:
-    """Yield the outputs of consecutive shares of a set, each of whole batches."""
+    """Yield a model's outputs on consecutive parts of a set, using workers if that pays."""
     batch_size = rows_per_batch(spec)
     rows_max = _count_share_rows(spec, samples)
     helpers = _find_helpers(spec, samples, share_count=2)
@@ -199,7 +199,7 @@ def _compute_shares(spec: ModelSpec, weights: Weights, samples: Samples) -> Iter
 def _compute(
     spec: ModelSpec, weights: Weights, samples: Samples, start: int, stop: int
 ) -> torch.Tensor:
-    """The outputs of some consecutive rows. A GPU is waited for only once."""
+    """Compute a model's outputs on the rows from `start` to `stop`, waiting for a GPU only once."""
     rows = np.arange(start, min(stop, len(samples)))
     batches = read_batches(samples, rows, rows_per_batch(spec), spec.device)
     return torch.cat([scores(spec, weights, features).detach() for features, _ in batches]).cpu()

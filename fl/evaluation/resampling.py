@@ -30,14 +30,14 @@ def wilson_interval(successes: int, count: int) -> tuple[int, int]:
 
 
 def count_resamples(row_count: int) -> int:
-    """The number of resamples of a set."""
+    """Return the number of bootstrap resamples for a set of this size."""
     return max(RESAMPLES_MIN, min(RESAMPLES_MAX, _DRAWS_MAX // row_count))
 
 
 def draw_resamples(
     patients: NDArray[np.int64], count: int, rng: np.random.Generator
 ) -> Iterator[Counts]:
-    """Yield `count` resamples of the rows with these patients, several at a time."""
+    """Yield `count` bootstrap resamples of patients in chunks, as how often each row is drawn."""
     distinct, of_rows = np.unique(patients, return_inverse=True)
     size, step = len(distinct), max(1, _CELLS_MAX // len(patients))
     for first in range(0, count, step):

@@ -34,7 +34,7 @@ class Estimate:
 
 @dataclass(frozen=True, slots=True)
 class AutoTolerance:
-    """A tolerance of some standard errors."""
+    """The drop in score that validation tolerates, as a number of standard errors."""
 
     errors: int
     """The number of standard errors by which a score may drop."""

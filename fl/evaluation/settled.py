@@ -1,4 +1,4 @@
-"""Fixes a small result of a model on a set, such as a score, for a whole run and its resumption.
+"""Caches a model's small results on a set, such as scores, for a whole run and its resumption.
 
 A GPU may round differently the next time, while hospitals sign such results and must agree on them.
 """
@@ -15,7 +15,10 @@ from .outputs import name_set
 
 
 class Settled[Result]:
-    """The place of one result: in the model's cache, and else among the kept work of the run."""
+    """The cache entry for one result of a model on a set.
+
+    The result is looked up in the model's cache, and then among those stored for resuming the run.
+    """
 
     def __init__(
         self,
@@ -25,7 +28,7 @@ class Settled[Result]:
         samples: Samples,
         *question: str | int | None,
     ) -> None:
-        """`question` names the kind of result, and all else that it depends on."""
+        """Look the result up; `question` names its kind and all other inputs that it depends on."""
         model = name_weights(weights)
         self._scores = spec.cache.scores
         # A result from before the run began to keep its work would be missing at a resumption.
@@ -36,11 +39,11 @@ class Settled[Result]:
 
     @property
     def is_kept(self) -> bool:
-        """Whether the result is known."""
+        """Whether the result is already cached or stored."""
         return self._entry is None or self._entry.is_kept
 
     def recall_or(self, compute: Callable[[], Result]) -> Result:
-        """Return the known result; if there is none, compute and keep it."""
+        """Return the cached result; if there is none, compute and store it."""
         result: Result = self._scores.get_or_compute(
             self._key, lambda: (self._entry or self._open()).recall_or(compute)
         )

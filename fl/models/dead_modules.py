@@ -1,4 +1,4 @@
-"""Frees the discarded modules that refer to themselves, as through a hook or `weight_norm`.
+"""Frees discarded torch modules that are in reference cycles, as from a hook or `weight_norm`.
 
 Only Python's cycle collector can free those, and it waits for a number of objects, whatever their
 size. A collection takes as long as a small training, so other modules must not cause one.
@@ -16,14 +16,17 @@ from .plain_calls import list_tensors
 
 _LINGERING_BYTES_MAX: Final = 2**25
 _MODULE_BYTES_MIN: Final = 2**20
-"""What a small module counts for, since it may also hold gradients and the outputs of layers."""
+"""The least size assumed for a module, since it may also hold gradients and activations."""
 
 _WATCHED: Final[list[list[weakref.ref[torch.Tensor]]]] = []
 """The tensors of each module that was made since the last collection, and is still in memory."""
 
 
 def watch_module(module: nn.Module, shared: Container[int] = ()) -> nn.Module:
-    """Note and return a new module; `shared` has the ids of the tensors that it does not own."""
+    """Register a new module for `free_dead_modules`, and return it.
+
+    `shared` has the ids of the tensors that the module does not own.
+    """
     tensors = list_tensors(module).values()
     _WATCHED.append([weakref.ref(tensor) for tensor in tensors if id(tensor) not in shared])
     return module

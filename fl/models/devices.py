@@ -28,7 +28,7 @@ _TRANSFER_BYTES_MAX: Final = 2**26
 """The most bytes that are gathered for one transfer, unless a single batch is larger."""
 
 _RESIDENT: Final[WeakKeyDictionary[Samples, dict[str, Batch]]] = WeakKeyDictionary()
-"""The copies of the sets that still exist, by device."""
+"""The GPU copies of each set of samples that is still alive, by device."""
 
 
 def find_device_fault(device: str) -> str | None:
@@ -98,7 +98,7 @@ def read_batches(
 
 
 def _find_resident(samples: Samples, device: str) -> Batch | None:
-    """The copy of a set that stays on a GPU; None if there is no room for it."""
+    """Return a set's cached copy on a GPU, making it if needed; None if there is no room."""
     copies = _RESIDENT.setdefault(samples, {})
     if device not in copies:
         resident = (pair for by_device in _RESIDENT.values() for pair in by_device.values())

@@ -58,11 +58,11 @@ def recording_inputs(module: nn.Module, paths: Sequence[str]) -> Iterator[dict[s
 
 
 class FrozenOutputs:
-    """The outputs that all copies of one module share."""
+    """A cache of the outputs of frozen submodules, shared by all copies of one module."""
 
     def __init__(self) -> None:
         self._reuse: dict[Hashable, Reuse] = {}
-        """What the trial allows for each kind of call: a part, its settings and a layout."""
+        """The reuse that the self-test allows, by kind of call: submodule, settings and layout."""
         self._roundings: dict[Hashable, bytes | None] = {}
         """The result of `probe_rounding`, by kind of call and size of batch."""
         self._outputs: dict[Hashable, torch.Tensor] = {}
@@ -73,7 +73,7 @@ class FrozenOutputs:
         """Whether a part is being looked up; the parts within it then bypass the cache."""
 
     def clear(self) -> None:
-        """Free the outputs; the findings of the trials stay."""
+        """Empty the cache of outputs, but keep the results of the self-tests."""
         self._outputs.clear()
         self._cached_bytes = 0
 

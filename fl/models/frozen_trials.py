@@ -1,4 +1,4 @@
-"""Trials that show whether the outputs of a frozen part of a model can be reused, bit for bit.
+"""Self-tests that show whether the outputs of a model's frozen part can be reused, bit for bit.
 
 The part must map one tensor to another, and its input must depend neither on trained weights nor
 on random numbers.
@@ -77,7 +77,10 @@ def _list_settings(layer: nn.Module) -> Iterator[tuple[str, object]]:
 
 
 def find_reuse(part: nn.Module, row: torch.Tensor) -> Reuse:
-    """Call a part to see whether it has side effects. The call may modify the part."""
+    """Test whether a frozen submodule's outputs can be cached by row, by batch or never.
+
+    The test calls the submodule to look for side effects, and may modify it.
+    """
     # Whatever mixes the rows of a batch spreads NaN to the one in the middle.
     rows = torch.stack((row * torch.nan, row, row * torch.nan))
 

@@ -1,4 +1,4 @@
-"""The global random generators of torch, numpy and Python, from which a user's code may draw.
+"""Seeds and reads the global random generators of torch, numpy and Python, for custom code.
 
 The libraries are imported late, because a user's protocol needs no torch.
 """

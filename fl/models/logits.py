@@ -1,4 +1,4 @@
-"""Takes the tensor out of an output such as those of the package transformers."""
+"""Extracts the logits from a structured model output, such as those of `transformers`."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -15,7 +15,7 @@ def read_logits(output: Any) -> Any:
 
 
 class LogitsSequential(nn.Sequential):
-    """A sequence of modules that takes features of any type, and passes on logits alone."""
+    """An `nn.Sequential` that can cast its input to integers, and passes on only logits."""
 
     takes_integers = False
     """Whether the modules need int64 inputs, as for token ids."""

@@ -1,4 +1,4 @@
-"""What has been computed with the models of one architecture, by model and set."""
+"""The caches of outputs and scores for the models of one architecture, by model and set."""
 
 from collections.abc import Callable
 from typing import Any, Final
@@ -12,9 +12,9 @@ OUTPUT_BYTES_MAX: Final = 2**28
 """The size of all cached outputs. Larger ones are computed again for each use."""
 _OUTPUTS_MAX: Final = 256
 _CPU_SCORES_MAX: Final = 2**9
-"""Enough for the verdicts of a round. A CPU computes a forgotten score exactly as before."""
+"""The scores cached on a CPU: enough for a round, since a CPU recomputes them exactly."""
 _GPU_SCORES_MAX: Final = 2**17
-"""Enough for every verdict of a long run; one takes at most two kilobytes."""
+"""The scores cached on a GPU: enough for a long run. Each takes at most two kilobytes."""
 
 
 class ModelCache:
@@ -35,5 +35,5 @@ class ModelCache:
         """The results that hospitals must agree on: scores, and the bytes of directions."""
 
     def __reduce__(self) -> tuple[Callable[[str], "ModelCache"], tuple[str]]:
-        """A worker process begins with empty caches."""
+        """Pickle without the cached values, so that a worker process begins with empty caches."""
         return ModelCache, (self._device,)

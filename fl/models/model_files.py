@@ -55,7 +55,7 @@ def from_bytes(spec: ModelSpec, data: bytes) -> Weights:
 
 
 def zero_moments(spec: ModelSpec) -> Weights:
-    """Return the moments of a first model; none without FedAdam."""
+    """Return FedAdam's initial moments, all zero; empty without FedAdam."""
     return {name: torch.zeros(parameter_count(spec)) for name in MOMENTS if spec.has_moments}
 
 
@@ -89,7 +89,7 @@ def _read_file(spec: ModelSpec, data: bytes) -> tuple[Weights, Weights]:
 
 
 _read_small_file = lru_cache(16)(_read_file)
-"""A cache, because a round reads its base and its candidate six times."""
+"""A cached `_read_file`, because a round reads its base and its candidate six times."""
 
 
 def _is_cached(spec: ModelSpec, data: bytes) -> bool:
@@ -101,7 +101,7 @@ def _is_extra(name: str) -> bool:
 
 
 def _read_entries(spec: ModelSpec, data: bytes) -> Sequence[TensorEntry]:
-    """The tensors of a file, once their names, types and shapes are known to be the model's."""
+    """Parse a model file's tensors, and check that their names, types and shapes fit the model."""
     try:
         entries = read_tensors(data)
     except TensorFileError as error:

@@ -1,4 +1,4 @@
-"""Makes a `Net` of a constructor, and refuses a module that hospitals could not train together."""
+"""Builds a `Net` from a module's constructor, and refuses modules unfit for federated training."""
 
 import re
 from collections.abc import Callable
@@ -180,7 +180,7 @@ def _check_frozen_reproducible(net: Net) -> None:
 
 
 def _try_training(net: Net, module: nn.Module) -> Net:
-    """Train on two rows, and find out whether one row works too."""
+    """Test a training step on two rows, and record whether the module also accepts a single row."""
     before = {name: tensor.clone() for name, tensor in fixed_tensors(module).items()}
     net.gradients(net.run(module, net.rows).sum(), trainable_parameters(module))
     if changed := find_difference(before, fixed_tensors(module)):

@@ -75,7 +75,7 @@ def backpropagate(loss: torch.Tensor, leaves: Sequence[torch.Tensor]) -> list[to
 def call_with_gradients(
     call: Callable[[], torch.Tensor], module: nn.Module, state: Tensors
 ) -> torch.Tensor:
-    """Call a module that holds copies of the tensors in `state`, which receive its gradients."""
+    """Call a module loaded with copies of `state`, so that gradients flow back to `state`."""
     held = list_tensors(module)
     copies = [held[name].requires_grad_() for name in state]
     output: torch.Tensor = _Bridge.apply(call, copies, *state.values())
@@ -107,7 +107,7 @@ class _Bridge(torch.autograd.Function):
 
 
 class LastLoaded:
-    """Keeps the last loaded module: a model is called batch by batch, or patient by patient."""
+    """Caches the last loaded module, because one model is called for many batches or patients."""
 
     def __init__(self) -> None:
         self._module: nn.Module | None = None
@@ -121,7 +121,7 @@ class LastLoaded:
         device: str,
         load: Callable[[Tensors, GradientMode | None, str], nn.Module],
     ) -> nn.Module:
-        """Return the result of `load` for these weights, this mode and this device."""
+        """Return the cached module for these weights, mode and device, or else call `load`."""
         key = name_weights(weights), mode, device
         if self._module is None or key != self._key:
             self._module = None  # two modules may not fit a GPU

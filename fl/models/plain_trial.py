@@ -36,9 +36,12 @@ ROW_COUNT: Final = 8
 _RELATIVE_TOLERANCE: Final = 1e-3
 """The share of a tensor's largest value by which other kernels may differ."""
 _RELATIVE_CHANGE: Final = 0.2
-"""The most by which a weight is changed, as a share of the mean size in its tensor."""
+"""The largest test perturbation of a weight, as a share of the mean magnitude in its tensor."""
 _CHANGE_MIN: Final = 0.02
-"""The least scale of that change. Adapters start at zero, and would hide earlier layers."""
+"""The least scale of a weight's test perturbation.
+
+Adapters start at zero, and would otherwise hide earlier layers.
+"""
 _SEED_EFFECT_MAX: Final = 0.1
 """The largest effect of the seed on a pretrained model's outputs, relative to their spread over the
 rows. Some adapters start only near the identity; random weights have an effect of about 1."""
@@ -91,7 +94,7 @@ def _try_paths(net: Net, rows: torch.Tensor) -> Net:
 
 
 def find_fault(net: Net, rows: torch.Tensor) -> str | None:
-    """Explain why hospitals could not agree on a net's outputs, optimised or not."""
+    """Explain why a net's outputs are not reproducible between hospitals; None if they are."""
     weights = change_weights(net.start(net.template.seed), 0)
     with torch.no_grad():
         together = net.scores(weights, rows)
@@ -214,7 +217,7 @@ def _take_gradients(net: Net, outputs: torch.Tensor, leaves: Tensors) -> Tensors
 
 
 def _choose_gradient_mode(net: Net, weights: Tensors) -> Net:
-    """Take the first mode that gives the outputs of `eval()`, and draws no random numbers."""
+    """Return the net with the first gradient mode that is deterministic and matches `eval()`."""
     expected = net.scores(weights, net.rows)
     for mode in GRADIENT_MODES:
         with suppress(Error):

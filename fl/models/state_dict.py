@@ -1,4 +1,4 @@
-"""A model as the `state_dict` of its module, which a user can load without this program."""
+"""Exports a model as the `state_dict` of its module, which a user can load without tclearn."""
 
 from typing import Final
 
@@ -15,7 +15,7 @@ STATE_BYTES_MAX: Final = 2**30 - 2**21
 
 
 def read_state(net: Net, weights: Tensors, rows: torch.Tensor) -> tuple[Tensors, str | None]:
-    """Return the whole state of a model, and a caveat if a new module needs more than that.
+    """Return a model's `state_dict`, and a warning if loading it into a new module needs care.
 
     A module from another seed loads the state, and is tried on the rows, float32[n, d].
 

@@ -20,7 +20,7 @@ Build = Callable[[int], nn.Module]
 
 
 class Template:
-    """A process's original of a module, from which copies are made, and its cached outputs."""
+    """Holds a module as constructed once per process, and hands out copies and cached outputs."""
 
     def __init__(self, build: Build, seed: int, key: UUID | None = None, *, reuse: bool) -> None:
         """Construct the module; without `reuse`, nothing is copied and no output is kept."""
@@ -40,7 +40,7 @@ class Template:
         self.for_scoring = self.new_module()
         """The module that is called with the weights of any model; it is never trained."""
         self.idle: dict[torch.dtype, nn.Module] = {}
-        """By type, a module of a built-in net that has been trained, and can be trained again."""
+        """By dtype, a spare module of a built-in net, which the next training reuses."""
         self.outputs = FrozenOutputs()
         self.last_loaded = LastLoaded()
         self.first_weights: dict[int, dict[str, torch.Tensor]] = {}
@@ -48,7 +48,7 @@ class Template:
 
     @property
     def frozen_parts(self) -> tuple[str, ...]:
-        """The paths of the parts whose outputs may be worth keeping."""
+        """The paths of the frozen submodules whose outputs may be worth caching."""
         return tuple(find_frozen_parts(self.original)) if self._is_copyable else ()
 
     def construct(self) -> nn.Module:
@@ -75,7 +75,7 @@ class Template:
         return module
 
     def original_on(self, device: str) -> nn.Module:
-        """The original for modules on a device; without copies, that on the CPU serves all."""
+        """Return the original module on a device, or the one on the CPU if it cannot be copied."""
         if device not in self._originals and self._is_copyable:
             self._originals[device] = copy.deepcopy(self.original).to(device)
         return self._originals.get(device, self.original)
@@ -86,7 +86,7 @@ class Template:
         self.forget_calls()
 
     def forget_calls(self) -> None:
-        """Free what was kept for calls that will not recur, such as those of a trial."""
+        """Clear the cached outputs and the last loaded module, for example after a self-test."""
         self.outputs.clear()
         self.last_loaded = LastLoaded()
 

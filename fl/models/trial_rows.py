@@ -22,7 +22,10 @@ def draw_features(count: int) -> torch.Tensor:
 
 
 def as_measured(inputs: ModelInputs, features: torch.Tensor) -> torch.Tensor:
-    """Return measurements that give about these features, float32[n, columns]."""
+    """Invert the preprocessing: return raw values that give about these features, [n, columns].
+
+    The result is float32.
+    """
     description = inputs.description
     divisor: float = description["divide_by"]
     if "normalise" in description:

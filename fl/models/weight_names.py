@@ -1,4 +1,4 @@
-"""Names a model by the values of its weights, for caches."""
+"""Hashes the weights of a model, to identify it in caches."""
 
 import hashlib
 from collections.abc import Mapping
@@ -10,14 +10,14 @@ from torch.utils.weak import WeakIdKeyDictionary
 from tclearn.crypto.digest import Digest
 
 _REMEMBERED_BYTES_MIN: Final = 2**14
-"""A smaller tensor is hashed as quickly as its digest is looked up."""
+"""The smallest tensor whose digest is cached; a smaller one is hashed as fast as looked up."""
 
 _DIGESTS: Final = WeakIdKeyDictionary()
-"""By large tensor, torch's count of its changes and its digest. All hospitals name one model."""
+"""The cached version counter and digest of each large tensor; all hospitals hash one model."""
 
 
 def name_weights(tensors: Mapping[str, torch.Tensor]) -> Digest:
-    """The digest of the values of some tensors, which only torch's operations may change."""
+    """Hash the values of some tensors. Digests are cached, so only torch may change the tensors."""
     state = hashlib.sha256()
     for name in sorted(tensors):
         tensor = tensors[name]

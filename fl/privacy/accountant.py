@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     import dp_accounting
 
 _INTERVAL: Final = 1e-3
-"""The grid of losses; rounding is conservative, and affects the fifth digit."""
+"""The discretisation step of privacy losses; it is conservative, and affects the fifth digit."""
 _DIGITS: Final = 1000
 """Noise and epsilon are rounded up to thousandths, so that all machines agree."""
 _SAFE_DELTA_MIN: Final = 1e-14
@@ -125,7 +125,7 @@ def _account(event: dp_accounting.DpEvent, delta: float) -> float:
 
 
 class _CachingAccountant:
-    """An accountant of one event for the library's search, which tries several noises twice."""
+    """A one-event privacy accountant with a cache, since the calibration repeats noise levels."""
 
     def __init__(self) -> None:
         self.ledger = _import_library().NoOpDpEvent()

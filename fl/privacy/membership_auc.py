@@ -1,4 +1,4 @@
-"""The AUC with which the stronger of some attacks tells members from others, and its interval.
+"""The AUC of the strongest of several membership inference attacks, and its confidence interval.
 
 A member is compared only with others of its stratum, such as its class and site. Otherwise an
 attack that recognises a hospital's mix of patients would seem to recognise the patients.
@@ -21,12 +21,12 @@ the two attacks are equally strong and independent, which is the worst case."""
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ScoredRecords:
-    """Some records, as the attacks on one hospital score them."""
+    """The scores that membership inference attacks on one hospital give to some records."""
 
     scores: Measurements
     """float64[attacks, n]; higher means "member"."""
     strata: Labels
-    """int64[n]."""
+    """The stratum of each record, int64[n]."""
     patients: Labels
     """int64[n], a number that identifies the record's patient in all sets."""
 
@@ -43,7 +43,10 @@ class Membership:
 
 
 class _Placements(NamedTuple):
-    """For the members or the others of a stratum, the share of pairs that the member wins."""
+    """DeLong's placement values for the members, or the non-members, of one stratum.
+
+    Each is the share of a record's member/non-member pairs in which the member scores higher.
+    """
 
     wins: Measurements
     """float64[attacks, n]."""
@@ -53,13 +56,15 @@ class _Placements(NamedTuple):
 
 
 _Stratum = tuple[_Placements, _Placements]
-"""The members and the others."""
+"""The placement values of a stratum's members, and those of its non-members."""
 
 
 def estimate_membership(
     hospitals: Sequence[tuple[ScoredRecords, ScoredRecords]],
 ) -> Membership | None:
-    """Compare each hospital's members with its others; None if they have no stratum in common.
+    """Estimate the membership inference AUC from each hospital's members and non-members.
+
+    The result is None if the two have no stratum in common.
 
     Taking the largest AUC would show a leak where there is none. With several attacks, the patients
     are therefore halved, and each half is scored by the attack that does best on the other half.
@@ -98,7 +103,10 @@ def estimate_membership(
 def _compare(
     members: ScoredRecords, others: ScoredRecords, part: int, count: int
 ) -> Iterator[_Stratum]:
-    """Yield each stratum that has both members and others in one of `count` parts."""
+    """Yield the placement values of each stratum with members and non-members in one part.
+
+    The patients are divided into `count` parts, and `part` selects one.
+    """
     in_members, in_others = (_divide(records, count) == part for records in (members, others))
     for stratum in np.intersect1d(members.strata[in_members], others.strata[in_others]):
         own = in_members & (members.strata == stratum)
@@ -112,7 +120,7 @@ def _compare(
 
 
 def _divide(records: ScoredRecords, count: int) -> Labels:
-    """The part of each record, int64[n]. The patients of a stratum are dealt out in turn."""
+    """Assign each record to one of `count` parts, int64[n], by patient and evenly by stratum."""
     _, first_rows, numbers = np.unique(records.patients, return_index=True, return_inverse=True)
     turns = records.strata[first_rows].argsort(kind="stable").argsort()
     return np.asarray(turns[numbers] % count, np.int64)
@@ -133,7 +141,7 @@ def _find_strongest(strata: Sequence[_Stratum]) -> int:
 
 
 def _sum_influences(side: Sequence[tuple[_Placements, int]], auc: float) -> Measurements:
-    """For each patient, how far its records move the members' total of wins."""
+    """Sum each patient's influence on the AUC (times the number of members), for its variance."""
     patients = np.concatenate([placements.patients for placements, _ in side])
     shifts = [placements.weight * (placements.wins[attack] - auc) for placements, attack in side]
     numbers = np.unique(patients, return_inverse=True)[1]

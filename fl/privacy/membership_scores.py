@@ -1,4 +1,4 @@
-"""Two attacks that score how likely a known record is to be behind some changes of a model.
+"""Two membership inference attacks, which score whether a record contributed to model updates.
 
 Each sees what the other misses. The span attack is far stronger on a dense layer with many units,
 but noise or a small number of changes blinds it. The gradient attack applies to any model, and

@@ -32,7 +32,7 @@ TASKS: Final[Mapping[str, Task]] = MappingProxyType(
 
 
 def is_built_in(task: Task) -> bool:
-    """Whether a task is one of `TASKS`, with any settings, and not a user's class."""
+    """Whether a task is one of `TASKS`, with any settings, and not a custom class."""
     return any(type(task) is type(built_in) for built_in in TASKS.values())
 
 

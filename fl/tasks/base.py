@@ -33,7 +33,7 @@ Counts: TypeAlias = NDArray[np.intp]
 """[resamples, n]: how often each row occurs in each resample."""
 
 Restore: TypeAlias = Callable[[NDArray[Any]], NDArray[Any]]
-"""Brings the last axes of an array from the size of a model's images to that of a file."""
+"""Resizes the last axes of an array from the model's image size to that of the original file."""
 
 
 def clip_for_vote(score_ppm: int) -> int:
@@ -88,7 +88,7 @@ class Task(ABC):
         return self.loss(outputs, targets)
 
     def fit(self, targets: Targets) -> "Task":
-        """Return the task with the constants that it takes from the targets of G."""
+        """Return the task with its constants, such as means, fitted to the targets of G."""
         return self
 
     def strata(self, targets: Targets) -> NDArray[np.int64]:
@@ -119,7 +119,7 @@ class Task(ABC):
     def tally_restored(
         self, name: str, output: "Tensor", restore: Restore, mask: Targets
     ) -> Tallies:
-        """Return the `tally` of one row's output against a mask in the size of its file."""
+        """Resize one row's output to its original mask, and `tally` it against that mask."""
         restored = output.new_tensor(restore(output.numpy()).copy())
         return self.tally(name, restored[None], output.byte().new_tensor(mask)[None])
 
@@ -137,7 +137,10 @@ class Task(ABC):
     def score_without_each(
         self, name: str, tallies: Tallies, groups: NDArray[np.intp]
     ) -> list[int | None]:
-        """Return `score` without the rows of group 0, 1, … An override only does this faster."""
+        """Return the jackknife scores: `score` with each group of rows left out in turn.
+
+        An override only does this faster.
+        """
         # On narrow rows, `compress` is several times faster than a mask as an index.
         subsets = (tallies.compress(groups != group, axis=0) for group in range(groups.max() + 1))
         return [self.score(name, subset) for subset in subsets]
@@ -167,7 +170,7 @@ def as_array(tensor: "Tensor") -> NDArray[np.float64]:
 
 
 def log_counts(counts: NDArray[Any]) -> NDArray[np.float64]:
-    """Return logits for outcomes that occurred this often; half a count keeps them finite."""
+    """Convert counts of outcomes to logits; adding half a count keeps them finite."""
     return np.log(counts.astype(np.float64) + 0.5)
 
 
@@ -190,7 +193,7 @@ def check_values(task: str, expected: str, values: Targets, valid: NDArray[np.bo
 
 
 def opposite_rows(values: Targets) -> NDArray[np.intp]:
-    """For each of values [n], the row of the opposite rank: the largest for the smallest."""
+    """For each of values [n], return the row of the mirrored rank: the largest for the smallest."""
     order = np.argsort(values, kind="stable")
     opposite = np.empty_like(order)
     opposite[order] = order[::-1]

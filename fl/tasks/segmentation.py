@@ -105,7 +105,7 @@ class Segmentation(Task):
         return counts
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
-        """For Dice: its sum over the labels that an image has, and their number."""
+        """Return per-row values; for Dice, its sum over the image's labels, and their count."""
         if not name.startswith("dice"):
             return super().tally(name, outputs, targets)
         rows = zip(outputs, self.predict(outputs).numpy(), targets.numpy(), strict=True)
@@ -114,7 +114,10 @@ class Segmentation(Task):
     def tally_restored(
         self, name: str, output: "Tensor", restore: Restore, mask: Targets
     ) -> Tallies:
-        """For Dice, restore only the predicted labels, which take far less memory."""
+        """Tally one row against its original mask; for Dice, resize only the predicted labels.
+
+        They take far less memory than the logits.
+        """
         if not name.startswith("dice"):
             return super().tally_restored(name, output, restore, mask)
         predicted = restore(self.predict(output[None])[0].byte().numpy())
@@ -139,7 +142,7 @@ class Segmentation(Task):
         return total if output.isfinite().all() else math.nan, len(present)
 
     def _members(self, label_count: int) -> NDArray[np.int64]:
-        """For each structure that has a Dice, 1 at its labels: int64[structures, labels]."""
+        """Return a 0/1 matrix of the labels in each scored structure, int64[structures, labels]."""
         if not self.regions:
             return np.eye(label_count, dtype=np.int64)[1:]
         labels = np.arange(label_count)

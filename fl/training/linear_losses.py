@@ -16,7 +16,10 @@ from ..tasks import Task, is_built_in
 from .ridge_solvers import Array, Curvature, Loss
 
 CONTRAST: Final = np.array([[-1], [1]]) / math.sqrt(2)
-"""The logits of two classes, as multiples of one output. Its norm is 1, which keeps the penalty."""
+"""The factors that turn a single output into the logits of two classes.
+
+The vector has norm 1, so the ridge penalty stays the same.
+"""
 _DIFFERENCE_STEP: Final = 1e-4
 """The largest change of an output in the finite difference that measures curvature."""
 

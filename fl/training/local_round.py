@@ -22,7 +22,7 @@ from .spec import ALL_ROWS, TrainingSpec
 
 
 class LocalRound:
-    """The argument `round` of a user's `train(model, round)`."""
+    """The `round` argument of a custom `train(model, round)` function."""
 
     def __init__(
         self,

@@ -14,7 +14,7 @@ NO_HOSPITAL: Final = "baseline"
 
 @dataclass(slots=True)
 class LoopMemory:
-    """What a user's training loop keeps at one hospital from round to round."""
+    """The state that a custom training loop keeps at one hospital from round to round."""
 
     hospital: str = NO_HOSPITAL
     """The name of the hospital."""
@@ -23,7 +23,7 @@ class LoopMemory:
 
 
 def copy_state(state: LoopState, device: torch.device | str) -> dict[str, torch.Tensor]:
-    """Return a copy as a file would give it back: plain, dense tensors, sorted by name."""
+    """Copy a loop's state as if saved and reloaded: plain, dense tensors, sorted by name."""
     plain = ((name, state[name].detach().as_subclass(torch.Tensor)) for name in sorted(state))
     return {name: tensor.to(device, copy=True).contiguous() for name, tensor in plain}
 

@@ -25,7 +25,7 @@ _is_preset = False
 
 
 def preset() -> None:
-    """Ask for the pinned kernels, unless the user has chosen some or torch is loaded already."""
+    """Set `MKL_CBWR` to the pinned kernels, unless it is set or torch is already loaded."""
     global _is_preset
     if VARIABLE in os.environ or "torch" in sys.modules:
         return

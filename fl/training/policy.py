@@ -68,7 +68,10 @@ def improve_policies(
 def _roll_out(
     spec: ModelSpec, weights: Weights, patients: Samples, rng: np.random.Generator
 ) -> tuple[torch.Tensor, torch.Tensor]:
-    """The observations, float32[k, d], and the targets that give the gradient, [k, doses]."""
+    """Simulate treatments under a policy, and return the training rows for one gradient step.
+
+    These are the observations, float32[k, d], and the targets that give the gradient, [k, doses].
+    """
     treatment = DosePlanning(np.repeat(patients.features, REPEATS, axis=0))
     observation, _ = treatment.reset()
     observations, dose_probabilities, choices = [], [], []

@@ -36,15 +36,18 @@ class _SavedSettings:
     """The caller's torch and BLAS settings, saved while calls into tclearn are running."""
 
     call_count: int = 0
-    """The number of running calls: they can nest, but those of threads take turns."""
+    """The number of running calls. Calls can nest, but different threads take turns."""
     has_saved_torch: bool = False
     undo: ExitStack = field(default_factory=ExitStack)
     """Restores the settings; the last call to end closes it."""
 
 
 TURN: Final = threading.RLock()
-"""Held by the thread whose call is running. All threads share the settings of torch, the start
-method of child processes, and the global generators that make custom code reproducible."""
+"""The lock that lets only one thread at a time run a call into tclearn.
+
+All threads share the settings of torch, the start method of child processes, and the global
+generators that make custom code reproducible.
+"""
 _SAVED_SETTINGS: Final = _SavedSettings()
 _THREADS_LOCK: Final = threading.Lock()
 _ALLOWED_THREADS: Final[list[int]] = []
@@ -176,7 +179,7 @@ def set_deterministic_mode(mode: int) -> None:
 
 
 def _save_torch(undo: ExitStack) -> None:
-    """Note how to restore the settings of torch, and return to its default type and kernels."""
+    """Register callbacks that restore torch's settings, and reset its dtype and kernel switches."""
     import torch
 
     undo.callback(torch.set_num_threads, torch.get_num_threads())
@@ -207,7 +210,10 @@ def _save_torch(undo: ExitStack) -> None:
 
 
 def _save_precisions(undo: ExitStack) -> None:
-    """Note the precision of each operation, which a `_Switch` knows only as on or off."""
+    """Register callbacks that restore each operation's float32 precision.
+
+    A `_Switch` knows a precision only as on or off.
+    """
     import torch
 
     backends: Any = torch.backends

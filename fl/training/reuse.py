@@ -48,7 +48,7 @@ def train_once(
     keys: NDArray[np.uint64],
     training: TrainingSpec,
 ) -> torch.Tensor:
-    """Return the result of `train_sets`, perhaps from an earlier call."""
+    """Return the result of `train_sets`, cached within a `reusing_trainings` context."""
     if not _IS_REUSING.get() or base.nbytes > _RESULT_BYTES_MAX:
         return train_sets(spec, base, sets, keys, training)
     # Samples never change, so their identity suffices. A weak reference lets them be freed.

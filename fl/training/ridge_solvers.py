@@ -26,9 +26,9 @@ _CURVATURE: Final = 0.1
 _NEWTON_STEPS_MAX: Final = 100
 _HALVINGS_MAX: Final = 30
 _RESIDUAL_SHARE: Final = 0.05
-"""The share of the gradient that a Newton step may leave. Short solves also stay stable."""
+"""The relative residual at which conjugate gradients stop. Short solves also stay stable."""
 _VALUE_NOISE: Final = 1e-9
-"""A smaller relative rise of the objective may be rounding, so it must not decide anything."""
+"""The relative rise of the objective that is ignored, because it may be a rounding error."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -11,7 +11,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.tensors import tensor_digest
 
 cached_tensor_digest = lru_cache(1)(tensor_digest)
-"""A cache, because a claim is checked right after it was made."""
+"""A cached `tensor_digest`, because a claim is checked right after it was made."""
 
 
 @dataclass(frozen=True, slots=True)
