@@ -144,7 +144,9 @@ def read_npz(
 
 
 def resolve_axes(dataset: Dataset, size: tuple[int, ...] | None) -> Dataset:
-    """Tell images of many channels from volumes by `data.image_size`, or remark on the doubt.
+    """Use `data.image_size` to decide whether an array's axis holds channels or volume slices.
+
+    If the size is not given and the shape is ambiguous, add a remark.
 
     Raises:
         DataError: The arrays do not have that size.
@@ -180,7 +182,7 @@ def _read_sites(
 
 
 def _add_held_out_sites(sites: Names, parts: Sequence[_Part]) -> Names:
-    """Give G or T a site of its own, named like its array, if the file has no sites for it."""
+    """Give the validation or test rows a site named after their array, if they have no sites."""
     codes, texts = sites.codes, sites.texts
     start = 0
     for part in parts:
@@ -192,7 +194,7 @@ def _add_held_out_sites(sites: Names, parts: Sequence[_Part]) -> Names:
 
 
 def _all_have_array(parts: Sequence[_Part], what: Literal["sites", "patients", "targets"]) -> bool:
-    """Whether the sets have an optional array.
+    """Whether all sets (training, validation, test) have this optional array.
 
     Raises:
         DataError: Only some have it.
@@ -221,7 +223,7 @@ def read_arrays(path: Path) -> dict[str, _Array]:
 
 
 def _read_members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
-    """Read every array, after a look at all headers."""
+    """Read every array of an `.npz` archive, after checking their total unpacked size."""
     members = [member for member in archive.infolist() if member.filename.endswith(".npy")]
     size_bytes = sum(member.file_size for member in members)
     if size_bytes > SIZE_BYTES_MAX:
@@ -246,7 +248,7 @@ def _read_members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
 
 
 def _read_array(file: IO[bytes], size_bytes: int) -> _Array:
-    """Return the array in a member; as many bytes as its header states, and no Python objects."""
+    """Read one `.npy` member, refusing Python objects and a length that contradicts its header."""
     try:
         read = _HEADERS[np.lib.format.read_magic(file)]
         shape, is_fortran_order, dtype = read(file)
@@ -270,7 +272,7 @@ def _read_blocks(file: IO[bytes], left: int) -> Iterator[_Array]:
 
 
 def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> list[_Part]:
-    """Take the sets of a file out of its arrays; unused arrays remain."""
+    """Remove a file's training, validation and test arrays from `arrays`, and return them."""
     form = next((form for form in _LAYOUTS if form[0].are_in(arrays)), None)
     if form is None:
         expected = ", or ".join(f"{first.rows} and {first.labels}" for first, *_ in _LAYOUTS)
@@ -323,7 +325,7 @@ def _are_targets(labels: _Array) -> bool:
 
 
 def _read_column(path: Path, name: str, values: _Array, count: int) -> _Array:
-    """Return one value for each row."""
+    """Check and return an array with one integer or text per row: labels, sites or patients."""
     if values.ndim == 2 and values.shape[1] == 1:  # as MedMNIST has them
         values = values[:, 0]
     if values.ndim != 1 or len(values) != count:
@@ -407,7 +409,7 @@ def _concatenate(arrays: Sequence[_Array], row_shape: tuple[int, ...]) -> _Array
 def _join_parts(
     name: str, parts: list[_Part], sites: Names | None, semantics: Semantics
 ) -> Dataset:
-    """Put all sets one after the other, each row with the set that it is kept for."""
+    """Concatenate all sets into one `Dataset`, recording the set for which each row is reserved."""
     path, first = parts[0].path, parts[0]
     for part in parts:
         if part.values.shape[1:] != first.values.shape[1:] or part.shape != first.shape:

@@ -103,7 +103,7 @@ FIRST_SEMANTICS: Final = replace(
     number=1,
     reads_codes_as_text=False,
 )
-"""The rules up to release 0.2.0, whose runs state no number."""
+"""The data-reading rules of releases up to 0.2.0, whose runs record no `data.semantics`."""
 
 SEMANTICS: Final[Mapping[int, Semantics]] = {
     semantics.number: semantics

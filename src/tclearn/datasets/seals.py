@@ -1,4 +1,4 @@
-"""Seals of data files, which `tclearn data seal` makes and a run checks before it trains.
+"""Signs data files (`tclearn data seal`), and checks these seals before a run trains.
 
 A seal is a detached signature, stored next to its file. It covers a Merkle root over the rows, so
 it also identifies the rows that were changed.

@@ -98,8 +98,10 @@ class Semantics:
     """A code such as 999 = "Not tested" is missing if it lies far outside its column's values. Old
     runs read it as a measurement."""
     empties_low_codes: bool = True
-    """So is a positive code below its column's values, such as 9 = "Not tested" for sodium; models
-    store this as `ColumnRule.empties_low_codes`. Old runs read it as a measurement."""
+    """A positive code below its column's values, such as 9 = "Not tested" for sodium, is missing.
+
+    Models store this as `ColumnRule.empties_low_codes`. Old runs read it as a measurement.
+    """
     reads_cells_as_shown: bool = True
     """Workbooks and old Stata files are read as their programs show them; models store this in
     their `file_options`. Old runs kept escapes such as `_x000D_`, took a formula without a result
@@ -152,4 +154,4 @@ FIRST_WITH_AUTO_TIMEOUTS: Final = 6
 FIRST_WITH_MERGING_AXES: Final = 14
 
 LAST_WITH_PAST_RULES: Final = "0.14.1"
-"""The last release that computes by the rules of all earlier ones."""
+"""The last release that could still compute by the rules of all earlier releases."""

@@ -18,7 +18,10 @@ def find_shared_rows(ids: Labels, sites: Labels) -> Rows:
 
 
 def report_shared_ids(ids: Sequence[str], remedy: str) -> tuple[Finding, ...]:
-    """Return the stop for some ids, if there are any, with the way to keep a patient in one set."""
+    """Return a stop for patient ids that occur at several sites or files; empty if there are none.
+
+    `remedy` tells the user how to keep such a patient in one set.
+    """
     text = (
         f"several sites or files have the same patient ids, such as {format_names(ids[:3])}. "
         f"Confirm this if each numbers its own patients. If they are the same people, {remedy}"

@@ -39,7 +39,7 @@ def read_described(
     semantics: Semantics = CURRENT_SEMANTICS,
     time_series: bool = False,
 ) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
-    """Read a data set with the tables that it is made of, and what is known of their columns.
+    """Read a data set, and return it with its source tables and their column rules.
 
     Args:
         files: Files or folders by site; the key is ignored if there is only one.

@@ -26,7 +26,7 @@ def mask_array(rows: npt.NDArray[np.bool_]) -> Any:
 
 
 def text_bytes(column: Any) -> npt.NDArray[np.uint8]:
-    """The UTF-8 of all cells of a column of text, in sequence; a null may have any."""
+    """Return the concatenated UTF-8 bytes of a text column; null cells may add arbitrary bytes."""
     if not len(column):
         return np.zeros(0, np.uint8)
     _, offsets, data = column.buffers()

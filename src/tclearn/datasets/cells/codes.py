@@ -31,7 +31,7 @@ def plain_code(text: str) -> str:
 
 
 def plain_time(text: str) -> str:
-    """Return a date or time without the zeros that the precision of its type has added."""
+    """Strip trailing zeros from the fraction of seconds, and drop a time of `00:00:00`."""
     short = _SECOND_FRACTION.sub(lambda fraction: fraction[0].rstrip("0").rstrip("."), text)
     return short.removesuffix(" 00:00:00")
 
@@ -48,7 +48,10 @@ def without_leading_zeros(code: str) -> str:
 
 
 def sort_codes(names: Names) -> Names:
-    """Return codes in order, by value if all are numbers; `N.0` becomes `N` where that is meant."""
+    """Sort a column's codes, numerically if all are numbers, and normalise `N.0` to `N`.
+
+    That happens if all codes are whole numbers, or if `N` occurs too.
+    """
     present, are_whole = set(names.texts), all(map(_WHOLE.fullmatch, names.texts))
     plain = {text: plain_code(text) for text in present}
     names = rename_names(
@@ -77,9 +80,9 @@ def have_equal_numbers(texts: Iterable[str]) -> bool:
 
 
 def sort_groups(where: str, names: Names, *, as_numbers: bool) -> Names:
-    """Order classes or sites. Numbers get their plain names, unless two codes would share one.
+    """Sort classes or sites, and normalise numeric names unless that would merge two codes.
 
-    With `as_numbers` they always do, and such codes become one.
+    With `as_numbers` they are always normalised, and codes that are the same number become one.
     """
     if as_numbers or not have_equal_numbers(names.texts):
         return sort_names(where, names)
@@ -87,7 +90,7 @@ def sort_groups(where: str, names: Names, *, as_numbers: bool) -> Names:
 
 
 def match_name(name: str, texts: Collection[str], *, any_case: bool = False) -> list[str]:
-    """Return the texts of a column that a name in a scenario means: exact text wins.
+    """Return the cell texts that a name in a scenario refers to, preferring an exact match.
 
     The texts that `sort_groups` makes one are found together. Only a name that is none of the texts
     means other spellings of its number, so that the site `007` may be called `7`. With `any_case`,

@@ -18,7 +18,7 @@ from .table import BoolArray, Column, fill_nulls, is_text, map_texts, try_cast
 
 
 def read_names(column: Column, gaps: MissingValues | Set[str]) -> Names:
-    """Return the names in a column; an empty cell has none."""
+    """Read a column as categorical `Names`; empty cells and those in `gaps` count as missing."""
     coded = fill_nulls(as_text(column)).dictionary_encode()
     words = coded.dictionary.to_pylist()
     absent = [not word or word in gaps for word in words]

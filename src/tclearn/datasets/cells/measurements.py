@@ -42,7 +42,7 @@ _QUANTITY: Final = re.compile(r"[<>≤≥=~≈(+\-\u2212$€£ ]*\d[\d.,' ]*(?![
 """A number, perhaps with a limit, a unit or a sign in an unusual place."""
 _ACCOUNTING_MINUS: Final = re.compile(r"\([\d.,]+\)|[\d.,]+-")
 CODES_MAX: Final = 10
-"""Up to this many distinct values, `1a` and `<50` may be names of categories."""
+"""The most distinct values for which texts like `1a` and `<50` may still be category names."""
 _FLOAT32_MAX: Final = float(np.finfo(np.float32).max)
 
 
@@ -152,7 +152,10 @@ def list_marked_days(gaps: MissingValues, order: DateOrder) -> list[float]:
 def _refuse_new_cell(
     table: Table, name: str, row: int, numbers: Numbers, rule: ColumnRule
 ) -> NoReturn:
-    """Explain what a trained model expects of a cell, which no scenario key can change."""
+    """Raise an error for an unreadable cell of a new patient, saying what the model expects.
+
+    It suggests no scenario key, since none can change a trained model.
+    """
     where, text = table.at(row, name), str(table.cells(name)[row].as_py())
     if numbers.unclear[row]:
         raise DataError(
@@ -176,7 +179,7 @@ def _refuse(
     numbers: Numbers,
     rule: ColumnRule,
 ) -> NoReturn:
-    """Describe the first cell that is not a number, and how to fix it."""
+    """Raise an error for the first cell that is not a number, with advice on how to fix it."""
     rows = np.flatnonzero(is_unreadable)
     row, text = int(rows[0]), str(column[int(rows[0])].as_py())
     where = table.at(row, name)
@@ -267,7 +270,7 @@ def are_measurements(texts: Collection[str]) -> bool:
 
 
 def typed_numbers(column: Column) -> Floats:
-    """Return cells that have types as numbers, float64[n]; NaN where one holds none."""
+    """Convert a non-text column to float64[n]; NaN where a cell holds no finite number."""
     try:
         values: Floats = to_numpy(column, np.float64)
     except arrow.ArrowInvalid, arrow.ArrowNotImplementedError:

@@ -43,7 +43,7 @@ def find_doubtful_codes(labels: ValueLabels) -> set[str]:
 def find_outlying_codes(
     labels: ValueLabels, values: Collection[str], *, with_low: bool
 ) -> set[str]:
-    """Return the doubtful codes that lie outside the values of their column, and so are missing.
+    """Find codes like 9 = "Not tested" that lie outside their column's values, and so are missing.
 
     An example is 9 = "Not tested" in a column of 0 and 1. The code 0 is never returned, because it
     is a plausible count or dose for something that was not performed. Nor is a code that continues

@@ -72,7 +72,7 @@ def rename_names(names: Names, to: Mapping[str, str]) -> Names:
 
 
 def merge_spellings(names: Names) -> Names:
-    """Give names that differ only in what `fold_text` ignores their most frequent spelling."""
+    """Merge names that are equal under `fold_text` into their most frequent spelling."""
     counts = names.counts()
     groups = group_spellings(names.texts)
     return rename_names(

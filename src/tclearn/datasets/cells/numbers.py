@@ -107,7 +107,7 @@ def settle_separators(
 def _unique_separator(
     signs: set[DecimalSeparator | None], in_other_role: set[DecimalSeparator | None]
 ) -> DecimalSeparator | None:
-    """Return the only separator that has one role in some files, and never the other role."""
+    """Return the only separator in `signs`, unless a file uses it in the other role; else None."""
     return next(iter(signs)) if len(signs) == 1 and not signs & in_other_role else None
 
 
@@ -119,7 +119,7 @@ def _reconcile_with_declared(
     *,
     is_strict: bool,
 ) -> Numbers:
-    """Compare the evident separator of a column with the declared one."""
+    """Check a column's evident decimal separator against the declared one, and mark conflicts."""
     read = ~np.isnan(values)
     nowhere = np.zeros_like(read)
     if not contains(column, sign):
@@ -145,7 +145,7 @@ def infer_decimal_separator(table: Table) -> DecimalSeparator | None:
 
 
 def find_own_separator(table: Table, declared: DecimalSeparator) -> DecimalSeparator | None:
-    """Return the other decimal separator, if a text file shows that one and never the declared."""
+    """Return a text file's decimal separator if it clearly differs from the declared one."""
     other = _OTHER[declared]
     if not table.separator or infer_decimal_separator(table) != other:
         return None
@@ -167,7 +167,7 @@ def has_ambiguous_numbers(column: Column) -> bool:
 
 
 def _parse_plain(column: Column, sign: DecimalSeparator) -> Floats | None:
-    """Return the numbers of a column that has nothing else, and no separator but a decimal `sign`.
+    """Parse a column of plain numbers whose only separator is the decimal `sign`; else None.
 
     This is the fast path for nearly all columns.
     """
@@ -182,7 +182,7 @@ def _parse_plain(column: Column, sign: DecimalSeparator) -> Floats | None:
 
 
 def _as_plain_digits(column: Column) -> Column:
-    """Return the cells with the digits and the minus of ASCII, and no spaces between thousands."""
+    """Convert digits and minus signs to ASCII, and remove spaces or `'` between thousands."""
     is_ascii = _all(compute.string_is_ascii(column))
     texts = column if is_ascii else map_texts(column, ascii_digits)
     spaced = _matches(texts, _GROUPED_BY_SPACES)

@@ -1,4 +1,4 @@
-"""Recognises REDCap's own columns, and the rows that hold only a repeating form."""
+"""Recognises the columns that REDCap adds to an export, and the rows of repeating forms."""
 
 import re
 from collections.abc import Sequence
@@ -11,19 +11,19 @@ from .conversions import read_names, text_at
 from .table import Table
 
 _INSTRUMENT: Final = ("redcap repeat instrument", "repeat instrument")
-"""The column of the form, in a raw export and in one with labels."""
+"""The names of the column that identifies a repeating form, in raw and labelled exports."""
 _OWN_NAME: Final = re.compile(
     r"redcap (event|repeat|survey) .*|repeat inst(rument|ance)"
     r"|survey (identifier|timestamp)(\.+\d+)?"
 )
 _EXPORT_SIGN: Final = re.compile(r"redcap .*|record id|complete\?|repeat instrument")
-"""A column that only an export of REDCap is likely to have."""
+"""Matches column names that are typical only of a REDCap export."""
 _FORM_STATUS: Final = re.compile(r"(.+ complete|complete\?)(\.factor|\.+\d+)?")
 """The name of a form's status, also with the suffixes that R and pandas add."""
 _STATUS_CODES: Final = frozenset({"0", "1", "2", "incomplete", "unverified", "complete"})
 _FLAG_CODES: Final = frozenset({"0", "1"})
 _CLINICAL_FLAG: Final = re.compile(r"(.* )?(response|remission|resection|recovery) complete")
-"""The outcomes that medicine calls complete."""
+"""Matches clinical outcomes such as `response_complete`, which are not the status of a form."""
 _LABELS_OF_EACH_FORM: Final = ("Complete?", "Survey Timestamp")
 
 

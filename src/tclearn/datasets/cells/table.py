@@ -29,7 +29,7 @@ from .missing_labels import ValueLabels
 COLUMN_COUNT_MAX: Final = 10_000
 ROW_COUNT_MAX: Final = 10_000_000
 SAMPLE_SIZE: Final = 1000
-"""The cells that are tried first, because they usually settle a question about their column."""
+"""The number of leading cells that are tested first, since they usually decide for a column."""
 
 Column = Any
 """An Arrow array; pyarrow ships no type hints."""
@@ -193,7 +193,7 @@ def try_cast(column: Column, kind: Any) -> Column | None:
 
 
 def contains(column: Column, characters: str) -> bool:
-    """Whether some cell of a column of text has one of the bytes of some characters."""
+    """Whether any cell of a text column contains one of the UTF-8 bytes of `characters`."""
     data = text_bytes(column.drop_null() if column.null_count else column)
     return any((data == code).any() for code in characters.encode())
 

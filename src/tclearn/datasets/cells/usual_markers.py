@@ -23,7 +23,7 @@ _LIKELY_MARKER: Final = re.compile(
     r"|unavailable|undisclosed|unrecorded|no (answer|information)|(do not|don.t) know"
     r"|keine angabe|non renseignée?|no consta|no disponible|non disponibi?le"
 )
-"""Further phrases that a starter scenario declares as missing. Otherwise they are ordinary text."""
+"""Further phrases that a generated scenario declares as missing; otherwise they are plain text."""
 _NEGATION: Final = re.compile(r"^(not (yet )?|non? |un)")
 
 AMBIGUOUS_MARKERS: Final = frozenset({"none", "pending"})

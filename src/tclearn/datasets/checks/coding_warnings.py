@@ -27,7 +27,7 @@ Counts = Mapping[str, Mapping[str, int]]
 
 
 def compare_codes(name: str, counts: Counts, *, is_outcome: bool = False) -> Finding | None:
-    """Name the sites that seem to have other codes for a column."""
+    """Report the sites that seem to code a column differently; None if there are none."""
     # A column that is constant at a site describes the site, so it is not compared.
     groups = _find_groups({site: values for site, values in counts.items() if len(values) > 1})
     if groups is None:

@@ -48,7 +48,9 @@ _EXPLAINED_MAX: Final = 5
 
 
 def infer_roles(table: Table, declared: TableSpec, task: str | None) -> Proposal:
-    """Add the rules for missing values and for the outcome, given the task if the user named one.
+    """Complete the user's column rules with those for missing values and for the outcome.
+
+    `task` is the task that the user named, if any.
 
     Raises:
         DataError: A named column is missing, or the rows do not fit the task.

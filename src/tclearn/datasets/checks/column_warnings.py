@@ -108,7 +108,10 @@ def _is_leak_or_id(finding: Finding) -> bool:
 
 
 def _select_for_array(dataset: Dataset, findings: Sequence[Finding]) -> set[Finding]:
-    """Return the leaks and ids of an array, and the codes that pixels or signals do not explain."""
+    """Select the findings that still apply to an array: leaks, ids and missing-value codes.
+
+    In a wide array, a code is left out if it is an ordinary value of the pixels or signals.
+    """
     codes = {entry for entry in findings if list_codes(entry)}
     if len(dataset.feature_names) > _NARROW_COLUMNS_MAX:
         low, high = dataset.measurements.min(axis=0), dataset.measurements.max(axis=0)
@@ -198,7 +201,10 @@ def _examine_numbers(
     shifts: Shifts,
     rule: ColumnRule | None = None,
 ) -> Iterator[Finding]:
-    """Yield the findings on a column of numbers, with the rule by which a feature was read."""
+    """Check a numeric column for missing-value codes, differences between sites, and outliers.
+
+    `rule` is the rule by which the column was read, if it comes from a table.
+    """
     values, counts = np.unique(column[~np.isnan(column)], return_counts=True)
     entries = rule.codebook.entries if rule is not None and rule.codebook is not None else ()
     labelled = {as_number(entry.code) for entry in entries if entry.label}
@@ -219,7 +225,7 @@ def _examine_numbers(
 
 
 def _find_outliers(name: str, values: Measurements) -> Iterator[Finding]:
-    """Find among sorted distinct values those that lie many times the range of the others away."""
+    """Report extreme outliers among sorted distinct values: those many ranges beyond the rest."""
     for ordered in (values, values[::-1]) if len(values) > CODES_MAX else ():
         gaps, ranges = abs(np.diff(ordered)), abs(ordered[:-1] - ordered[0])
         is_wide = (gaps > _OUTLIER_GAP_RANGES * ranges) & (np.arange(len(gaps)) >= len(gaps) / 2)

@@ -1,4 +1,4 @@
-"""Writes the declarations of findings into the column rules of a scenario."""
+"""Applies the settings that data checks propose (`Declaration`) to a scenario's column rules."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -16,11 +16,11 @@ from .column_inference import infer_classes
 from .spellings import ANY_CASE
 
 Declared = tuple[str, Declaration]
-"""A column with its declaration."""
+"""A column's name, with the setting that a finding proposes for it."""
 
 
 class SettledTable(NamedTuple):
-    """A table whose clear findings are declared."""
+    """A table's rules and data after all settings that its findings proposed have been applied."""
 
     spec: TableSpec
     dataset: Dataset
@@ -37,7 +37,7 @@ def declare_findings(
     given: TableSpec,
     examine: Callable[[Dataset, TableSpec], list[Finding]],
 ) -> SettledTable:
-    """Add the declarations of a table's findings to its rules, until no new one is revealed.
+    """Apply the settings that a table's findings propose, and repeat until no new ones appear.
 
     A declaration that overrules `given`, the user's own rules, or with which `read` fails, becomes
     a stop.
@@ -83,13 +83,13 @@ def declare_findings(
 
 
 def list_declarations(findings: Iterable[Finding]) -> list[Declared]:
-    """Return the declarations among some findings."""
+    """Return the distinct settings that some findings propose, each with its column."""
     pairs = ((entry.name, entry.effect) for entry in findings)
     return [*dict.fromkeys((name, to) for name, to in pairs if isinstance(to, Declaration))]
 
 
 def apply_declarations(spec: TableSpec, batch: Iterable[Declared]) -> TableSpec:
-    """Return the rules of a table with some declarations."""
+    """Return a table's column rules with some proposed settings added."""
     for name, declaration in batch:
         match declaration.key:
             case "test":

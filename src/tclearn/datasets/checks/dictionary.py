@@ -159,7 +159,7 @@ def _assemble(
     findings: Sequence[Finding],
     events: "EventCounts | None" = None,
 ) -> ColumnDictionary:
-    """Give each column the texts of its findings."""
+    """Build the dictionary, attaching to each column the texts of its findings."""
     texts: dict[str, tuple[str, ...]] = {}
     for finding in findings:
         texts[finding.name] = (*texts.get(finding.name, ()), finding.text)

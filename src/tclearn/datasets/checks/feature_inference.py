@@ -33,7 +33,7 @@ _FLAGS_MAX: Final = 50_000_000
 _UNREADABLE_SHARE_MAX: Final = 0.1
 """The share of a numeric column's cells that may be something else."""
 _UNREADABLE_TEXTS_MAX: Final = 3
-"""More cells may, if they repeat this few texts, such as `haemolysed`."""
+"""The most distinct non-numeric texts, such as `haemolysed`, that may exceed that share."""
 _PADDED_CODE: Final = re.compile(r"0\d+(\.\d+)?")
 _NUMBER: Final = re.compile(r"[<>≤≥]?=?\s*[+-]?[\d.,' ]*\d([eE][+-]?\d+)?")
 
@@ -46,7 +46,7 @@ class InferredFeature(NamedTuple):
     reason: str = ""
     """Why the column is dropped; empty if it is a feature."""
     is_nearly_readable: bool = False
-    """Whether it is a measurement that is dropped for a few of its cells."""
+    """Whether the column is numeric, but was dropped because a few cells are unreadable."""
 
 
 def infer_feature(

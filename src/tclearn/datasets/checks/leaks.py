@@ -29,24 +29,39 @@ _EXACT_MINORITY_MIN: Final = 20
 _NEAR_MINORITY_MIN: Final = 10
 """The fewest rows of the smaller class from which a leak is exact, or near."""
 _ROWS_PER_CATEGORY_MIN: Final = 5
-"""Smaller categories would fit any outcome."""
+"""The smallest mean category size for the leak test; smaller ones would fit any outcome."""
 _EXACT_CORRELATION_MIN: Final = 0.995
 _NEAR_CORRELATION_MIN: Final = 0.98
-"""Spearman's rho with a numeric outcome."""
+"""The Spearman correlation with a numeric outcome from which a feature is a near leak."""
 _GAP_CORRELATION_MIN: Final = 0.7
-"""The correlation of a class with having a value, as deaths have with their cause."""
+"""The correlation between a class and a column's missingness from which it is a near leak.
+
+For example, only deaths have a cause of death.
+"""
 _CODES_MAX: Final = 50
 _P_VALUE_MAX: Final = 1e-9
-"""It is tiny because strong risk factors reach far below 1 %."""
+"""The significance level at which a value implies a class.
+
+It is tiny because strong risk factors reach far below 1 %.
+"""
 _COPIED_SHARE_MIN: Final = 0.9
 _SAME_TIME_SHARE_MIN: Final = 0.25
-"""Another endpoint is censored on the same day as the first, in at least this share of rows."""
+"""The share of rows in which a column must equal the survival time to be another endpoint.
+
+Such an endpoint is censored on the same day as the first.
+"""
 _ENTRY_ROWS_MIN: Final = 20
 _NOTED_ENTRY_ROWS_MIN: Final = 3
-"""The rows that must exceed shuffled times for a stop, and for a remark. With fewer, an entry says
-little about the time."""
+"""The evidence needed to report a column as the start of follow-up: for a stop, and a remark.
+
+It is the number of rows in which the column would exceed shuffled times. With fewer, an entry time
+says little about the survival time.
+"""
 _ERROR_SHARE_MAX: Final = 0.05
-"""The share of those rows that may exceed their own time, through typing errors."""
+"""How often a start of follow-up may exceed its row's time, through typing errors.
+
+It is a share of the rows in which it would exceed shuffled times.
+"""
 
 _DROP: Final = Declaration(
     "columns.drop", "it alone gives the outcome, so it is hardly known before the outcome"
@@ -65,33 +80,37 @@ class _Limits(NamedTuple):
     """How good a rule on one column must be to count as a leak."""
 
     exact_accuracy: float
-    """The errors must also be few beside the smaller class, which is easy to get right if rare."""
+    """The least accuracy of an exact leak.
+
+    The errors must also be few relative to the smaller class, because a high accuracy is easy if
+    that class is rare.
+    """
     near_balanced_accuracy: float
     near_minority_share: float
-    """Or else the most errors of a near leak, as a share of the smaller class."""
+    """An alternative limit for a near leak: the most errors, as a share of the smaller class."""
 
 
 _OF_CODES: Final = _Limits(0.995, 0.95, 1 / 3)
 _OF_MEASUREMENTS: Final = _Limits(0.998, 0.975, 0.15)
-"""These are stricter, because a threshold on a good laboratory test is often right."""
+"""The limits for continuous values; stricter, since a good laboratory test is often right."""
 _EXACT_MINORITY_SHARE: Final = 0.05
 _NEAR_ACCURACY_MIN: Final = 0.975
 
 
 class _Fit(NamedTuple):
-    """A rule by which a column gives a class, at least nearly."""
+    """How well a rule on a single column predicts a class, if that is exact or nearly so."""
 
     is_exact: bool
     accuracy: float
 
 
 def _as_partial(fits: Iterable[_Fit]) -> list[_Fit]:
-    """Return the fits of rules that give only a part of the outcome, which are never exact."""
+    """Mark fits as inexact, because their rules predict only a part of the outcome."""
     return [fit._replace(is_exact=False) for fit in fits]
 
 
 def list_outcomes(dataset: Dataset) -> Outcomes:
-    """Return the label, or else the targets, of which those with two values count as classes."""
+    """Sort the outcome columns into classes and numbers; a two-valued target counts as classes."""
     if dataset.targets is None:
         return Outcomes([dataset.labels], [])
     classes, numbers = [], []
@@ -118,7 +137,7 @@ def _correlate(one: Measurements, other: Measurements) -> float:
 
 
 def find_leak(dataset: Dataset, index: int, outcomes: Outcomes) -> Iterator[Finding]:
-    """Yield the finding on a feature that gives the outcome, if it does."""
+    """Yield findings if a feature leaks the outcome, that is, predicts it on its own."""
     name, category_count = dataset.feature_names[index], len(dataset.categories.get(index, ()))
     rows, drop = sample_rows(len(dataset)), advise_drop(dataset)
     column = np.asarray(dataset.measurements[rows, index], np.float64)
@@ -169,7 +188,10 @@ def _implies_class(
 def _compare_with_number(
     values: Measurements, target: Measurements, drop: str, is_time: bool
 ) -> Iterator[tuple[str, Declaration | Literal["remark", "stop"]]]:
-    """Yield the finding on a column that follows a numeric outcome, or precedes its time."""
+    """Yield the text and effect of a finding if a column leaks a numeric outcome.
+
+    It may track the outcome or, for survival, be another endpoint or the start of follow-up.
+    """
     is_rare = target != np.median(target)  # two columns may both be mostly 0
     equal_share = (values == target)[is_rare].mean() if is_rare.any() else 0
     ordered, rare = np.sort(values), target[is_rare]
@@ -199,7 +221,7 @@ def _compare_with_number(
 
 
 def is_copy(values: Measurements, dataset: Dataset) -> bool:
-    """Whether a column is in the order of a numeric outcome."""
+    """Whether a column ranks the rows almost exactly like a numeric outcome, or in reverse."""
     targets = list_outcomes(dataset).numbers
     return any(_correlate_ranks(values, target) >= _EXACT_CORRELATION_MIN for target in targets)
 
@@ -255,7 +277,7 @@ def _predict_alone(values: Measurements, labels: Labels, category_count: int) ->
 
 
 def _fit_groups(codes: Labels, members: NDArray[np.bool_]) -> Iterator[_Fit]:
-    """Judge the rules that take some unordered groups for the members of a class."""
+    """Test whether unordered categories predict membership of a class well enough to be a leak."""
     inside, outside = np.bincount(codes, members), np.bincount(codes, ~members)
     order = np.argsort(outside / np.maximum(inside + outside, 1))
     limits = _OF_CODES
@@ -265,7 +287,9 @@ def _fit_groups(codes: Labels, members: NDArray[np.bool_]) -> Iterator[_Fit]:
 
 
 def _judge(inside: Measurements, outside: Measurements, limits: _Limits) -> Iterator[_Fit]:
-    """Yield the fit of the rule that takes the first groups for a class, if that is a leak.
+    """Find the best cut through ordered groups of rows, and yield its fit if that is a leak.
+
+    The rule assigns the groups before the cut to the class.
 
     Args:
         inside: The rows of the class in each group.

@@ -26,8 +26,10 @@ _WIDE_GAP_RANGES: Final = 3
 """The gap that shows a code in a single row, in multiples of the other values' range."""
 _HEAP_ROWS_MIN: Final = 5
 _TAIL_VALUES: Final = 8
-"""A heap of rows is no cap, such as `999 or more`, if the gap before it is wider than this many of
-the nearest values."""
+"""The number of nearest values whose range the gap before a frequent code must exceed.
+
+The code is then not a cap, such as `999 or more`.
+"""
 
 
 class Code(NamedTuple):
@@ -61,7 +63,7 @@ def find_codes(values: Measurements, counts: Labels) -> list[Code]:
 
 
 def _find_at_end(values: Measurements, counts: Labels) -> list[Code]:
-    """Return the last values if they are codes; the values rise, or fall."""
+    """Return the missing-value codes at the end of sorted values, which may rise or fall."""
     for size in range(1, min(_PER_END_MAX, len(values) - 2) + 1):
         if not _CUSTOMARY.fullmatch(_spell(values[-size])):
             break
@@ -79,7 +81,7 @@ def _spell(value: float) -> str:
 
 
 def _judge(codes: Measurements, row_count: int, others: Measurements) -> bool | None:
-    """Whether customary numbers are clearly codes; None if they do not even look like codes.
+    """Whether numbers like 999 are clearly missing-value codes; None if they do not look like it.
 
     The last of `others` is the nearest to the first of `codes`.
     """
@@ -100,7 +102,7 @@ def _judge(codes: Measurements, row_count: int, others: Measurements) -> bool | 
 
 
 def report_code(name: str, code: Code, *, has_rules: bool) -> Finding:
-    """Return the finding on a code of a column, which declares it if it is clear.
+    """Return the finding on a suspected missing-value code; a clear one is declared as missing.
 
     Args:
         has_rules: Whether the column is a feature of a table, and not of an array.

@@ -14,7 +14,7 @@ from tclearn.fl.data.findings import STOP, Declaration, Finding
 from tclearn.fl.data.partition import SAMPLES_MIN
 
 VALUES_MIN: Final = 30
-"""The fewest values of a feature; with fewer, G may have none to impute from."""
+"""The fewest values that a feature needs, so that the shared validation set can impute it."""
 
 _HEAD_ROWS: Final = 1000
 """The rows that are tried first, because most columns repeat a value there."""
@@ -31,7 +31,7 @@ def find_non_feature(
     by_site: Mapping[str, Rows],
     are_hospitals: Callable[[Dataset], bool],
 ) -> Finding | None:
-    """Return the finding on a column that is, or may be, no feature, whatever the outcome."""
+    """Report a column that is nearly empty, numbers the rows, is an id, or describes the site."""
     name, column = dataset.feature_names[index], dataset.measurements[:, index].astype(np.float64)
     present, drop = column[~np.isnan(column)], advise_drop(dataset)
     if len(present) < min(VALUES_MIN, len(column) / 2):

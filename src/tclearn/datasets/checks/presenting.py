@@ -16,7 +16,7 @@ _NAMES_MAX: Final = 12
 def apply_confirmations(
     findings: Sequence[Finding], confirmed: Iterable[str], real: Mapping[str, Sequence[str]]
 ) -> list[Finding]:
-    """Make minor remarks of the findings that `data.confirmed` or `data.missing.real` answers.
+    """Downgrade the findings that `data.confirmed` or `data.missing.real` answers to remarks.
 
     A column's name answers only its gravest findings, so that it waives none unseen. It never says
     that the column is no id, because that answer must not keep a leak. A column that is still to be
@@ -57,7 +57,7 @@ def is_confirmable(finding: Finding) -> bool:
 
 
 def name_entry(finding: Finding) -> str:
-    """Return the entry of `data.confirmed` for one finding, or for all differences of sites."""
+    """Return the entry of `data.confirmed` that waives a finding; site differences share one."""
     return finding.code if finding.code == "site-differences" else f"{finding.code}:{finding.name}"
 
 

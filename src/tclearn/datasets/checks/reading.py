@@ -1,4 +1,4 @@
-"""Adds to a data set the remarks and findings that need its files, and not just its values."""
+"""Adds the warnings and findings that need a data set's source files, not just its values."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -56,7 +56,7 @@ def with_reading_warnings(
 def _examine_events(
     dataset: Dataset, tables: "Sequence[Table]", spec: TableSpec
 ) -> Iterator[Finding]:
-    """Find codes for an unknown end that count as censored, and sites with other codes."""
+    """Check a survival event column for unknown codes read as censored, and differing sites."""
     from ..tables.columns import drop_incomplete_rows  # Arrow loads here
     from ..tables.targets import count_events, read_event_cells
 

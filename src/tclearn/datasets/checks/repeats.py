@@ -15,21 +15,33 @@ from tclearn.fl.data.findings import STOP, Finding
 from tclearn.fl.data.patient_groups import REPEATS_MAX, hash_rows
 
 _VALUES_MIN: Final = 10
-"""The fewest groups that chance must mix before their single outcomes mean anything."""
+"""The fewest groups expected to have mixed outcomes by chance, for uniform ones to be suspect."""
 _MIXED_SHARE_MAX: Final = 0.1
-"""Of an id's further values that chance would mix, the share that may have several outcomes."""
+"""The share of an id column's groups that may have mixed outcomes.
+
+It is relative to the number that chance would mix, beyond `_VALUES_MIN`.
+"""
 _MIXED_COPIES_SHARE_MAX: Final = 1 / 3
 """Of the groups of identical features that chance would mix, the share that may have several
 outcomes. It is large, because copies and coincidences may occur together."""
 _ROWS_PER_VALUE_MAX: Final = 20
-"""A common value, such as the last day of a study, would otherwise decide the comparison alone."""
+"""The most rows with one value that `are_alike` compares.
+
+A common value, such as the last day of a study, would otherwise decide the comparison alone.
+"""
 _COMPARED_ROWS_MIN: Final = 80
-"""Fewer rows may hide a resemblance that raises a score by five points or more."""
+"""The fewest rows for `are_alike` to test.
+
+Fewer may hide a resemblance that raises a score by five points or more.
+"""
 _COMPARED_ROWS_MAX: Final = 2000
-"""It saves time, and lets a resemblance pass that is too faint to raise a score."""
+"""The number of rows beyond which `are_alike` samples.
+
+That saves time, and lets a resemblance pass that is too faint to raise a score.
+"""
 _ALIKE_IN_ALL_Z_MIN: Final = 2.5
 _ALIKE_IN_ONE_Z_MIN: Final = 4
-"""The standard errors from which rows resemble each other: in all features, or in any one."""
+"""The z-scores above which rows resemble each other: in all features, or in any one."""
 
 _LIKE_AN_ID: Final = (
     "each of its repeated values has one outcome, like a patient's id, or like a column that gives "
@@ -49,7 +61,7 @@ _COPIES_WITH_IDS: Final = (
 
 
 class Repeats:
-    """Tests the rows and columns of one data set, and keeps what these tests share."""
+    """Tests a data set for undeclared patient ids and duplicated rows, caching shared results."""
 
     def __init__(self, dataset: Dataset) -> None:
         self._dataset = dataset
@@ -72,7 +84,11 @@ class Repeats:
         )
 
     def find_id(self, name: str, column: Measurements) -> Iterator[Finding]:
-        """Yield a stop if the rows of different patients with one value have one outcome."""
+        """Yield a stop if a column looks like an undeclared patient id.
+
+        The sign is that rows of supposedly different patients with the same value have the same
+        outcome.
+        """
         rows = np.flatnonzero(~np.isnan(column))
         values = _number(column[rows])
         needed = _VALUES_MIN + _count_mixed(values, self._outcomes[rows]) / _MIXED_SHARE_MAX
@@ -118,7 +134,9 @@ class Repeats:
         return bool(z_scores[0] > _ALIKE_IN_ALL_Z_MIN or z_scores.max() > _ALIKE_IN_ONE_Z_MIN)
 
     def find_copies(self, leaks: Set[str]) -> Iterator[Finding]:
-        """Yield a stop if more rows are identical than a split joins, and seldom mix outcomes.
+        """Yield a stop if many rows look like duplicates: equal features, mostly equal outcomes.
+
+        It applies if more rows are identical than a split keeps together (`REPEATS_MAX`).
 
         The columns in `leaks` are left out of the second test, since they keep any outcomes apart.
         """

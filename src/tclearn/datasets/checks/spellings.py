@@ -26,7 +26,7 @@ _Z_MIN: Final = 3.3
 
 
 def find_spellings(dataset: Dataset, index: int, outcomes: Outcomes) -> Iterator[Finding]:
-    """Yield the findings on the categories of a feature that may be one."""
+    """Report a feature's categories that differ only in spelling, or that are the same number."""
     name, texts = dataset.feature_names[index], dataset.categories[index]
     if groups := group_spellings(texts):
         are_distinct = are_genotypes(texts) or any(

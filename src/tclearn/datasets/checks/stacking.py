@@ -57,7 +57,10 @@ def _stack_columns(columns: Sequence[Column]) -> Column:
 
 
 def find_unshared_columns(stacked: Table, declared: TableSpec) -> dict[str, str]:
-    """Return the columns that only some files have, each with what the others have instead."""
+    """Map each column that only some sites' files have to a text that says which files lack it.
+
+    The text also suggests what those files may call the column.
+    """
     files = stacked.parts.values()
     reasons: dict[str, str] = {}
     for owner in files:
@@ -80,7 +83,7 @@ def warn_of_files(stacked: Table) -> Iterator[str]:
 
 
 def _find_copies(stacked: Table) -> Iterator[tuple[Table, Table]]:
-    """Yield each file that has the rows of an earlier one, after that one."""
+    """Yield (original, copy) for each file that has the same rows as an earlier one."""
     originals = defaultdict[tuple[int, str], list[tuple[Table, list[Column]]]](list)
     ends = accumulate(map(len, stacked.files))
     for file, end in zip(stacked.files, ends, strict=True):

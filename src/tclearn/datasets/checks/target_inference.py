@@ -1,4 +1,4 @@
-"""Completes the rules for the outcome that the user named, or asks for what they leave open.
+"""Completes the rules for the outcome that the user named, or asks for missing settings.
 
 Survival has two targets, a time and an event. In multi-label classification, each target is a
 "finding" that is present or absent.
@@ -26,11 +26,11 @@ from .questions import ask, ask_for_outcome
 _CLASS_ROWS_MIN: Final = 5
 """The fewest rows of a class; a smaller one cannot be in every set."""
 _EMPTY_SHARE_MAX: Final = 0.1
-"""If more cells of an event or a finding are empty, that may mean no rather than unknown."""
+"""The share of empty cells in a binary target above which they may mean "no", not "unknown"."""
 
 
 class Proposal(NamedTuple):
-    """The rules of a table with those of its outcome, and its task."""
+    """The inferred column rules and task of a table, with any question for the user."""
 
     spec: TableSpec
     task: str = CLASSIFICATION.name
@@ -109,7 +109,7 @@ def _is_often_empty(table: Table, name: str) -> bool:
 
 
 def ask_about_survival(table: Table, spec: TableSpec) -> Finding | None:
-    """Ask which value is the event, and for what censored rows lack."""
+    """Ask for a missing survival setting: the event's value, the censored values, or their time."""
     time, event = spec.targets
     counts = _count(table, event, spec)
     if len(counts) == 1 and _is_often_empty(table, event) and not spec.censored:

@@ -22,11 +22,11 @@ _SITE_ROWS_MIN: Final = 10
 """The fewest rows of a site that is compared; fewer patients may all be unusual."""
 
 _FACTOR_MIN: Final = 1.8
-"""The smallest factor that stops; pounds and kilograms differ by 2.2."""
+"""The smallest ratio between sites that can stop a run; pounds and kilograms differ by 2.2."""
 _LARGE_FACTOR: Final = 8
 """The factor that different patients do not explain, if the distribution keeps its shape."""
 _GAP_SHARE_MIN: Final = 0.6
-"""The share of the factor's logarithm that no site's median may fill."""
+"""The least gap between the two groups' site medians, as a share of the ratio's logarithm."""
 _GROUP_FACTOR_MAX: Final = 3
 """How much the medians of sites with the same unit may differ."""
 _DISTANCE_MIN: Final = 1.5
@@ -38,14 +38,17 @@ _SPREAD_POWER_MIN: Final = 0.4
 """A unit also changes the spread, by at least this power of its factor. It is far below 1 because
 of sampling error, and because degrees Fahrenheit have another zero."""
 _STANDARD_ERRORS: Final = 4
-"""It is high because many sites and columns are tried."""
+"""The standard errors by which two groups must differ; high, as many comparisons are made."""
 _MANY_COLUMNS_MIN: Final = 4
 _MANY_COLUMNS_SHARE: Final = 0.1
-"""Sites have other patients if this many of the measurements differ there, and this share."""
+"""The least number and share of differing columns that suggest another case mix, not a unit."""
 _SHIFT_MIN: Final = 0.5
 _SHIFT_SHARE_MIN: Final = 1 / 3
-"""A column counts among them if its median moves by `_SHIFT_MIN` interquartile ranges, and by this
-share of the suspect column's shift."""
+"""The shift from which another column also counts as differing between the sites.
+
+Its median must move by `_SHIFT_MIN` interquartile ranges, and by this share of the suspect column's
+shift.
+"""
 
 Shifts = Callable[[tuple[str, ...]], Mapping[str, float]]
 """Returns `measure_shifts` for some sites."""
@@ -54,7 +57,10 @@ Shifts = Callable[[tuple[str, ...]], Mapping[str, float]]
 def compare_units(
     name: str, column: Measurements, by_site: Mapping[str, Rows], shifts: Shifts
 ) -> Finding | None:
-    """Compare the values of a column, whose codes for missing values are NaN, at the sites."""
+    """Report a column that some sites seem to measure in another unit; otherwise return None.
+
+    Codes for missing values must already be NaN.
+    """
     nonzero = {site: column[rows][abs(column[rows]) > 0] for site, rows in by_site.items()}
     medians = {
         site: find_median(np.abs(values))

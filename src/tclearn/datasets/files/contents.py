@@ -1,4 +1,4 @@
-"""The bytes of a data file, and the refusal of a damaged one."""
+"""Reads the bytes of a data file, and reports a damaged file as a `DataError`."""
 
 import warnings
 from collections.abc import Iterator

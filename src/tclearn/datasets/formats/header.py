@@ -43,7 +43,10 @@ def find_header_row(rows: Sequence[Row], label: str) -> int:
     width = max(len(_filled(row)) for row in beginning)
 
     def rate(index: int) -> tuple[bool, bool]:
-        """A legend may name the label too, and a class may be its name in another letter case."""
+        """Rate a candidate header row: whether it is wide, and has the exact label and no number.
+
+        A legend may name the label too, and a class may be its name in another letter case.
+        """
         cells = _filled(beginning[index])
         return 2 * len(cells) > width, label in cells and not _has_number(beginning[index])
 
@@ -93,7 +96,7 @@ def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:
 
 
 def _number_repeated_labels(rows: Sequence[Row]) -> Iterator[Row]:
-    """Tell the columns of REDCap's forms apart, unless the row above names the forms."""
+    """Number the labels that REDCap repeats for each form, unless the row above names the forms."""
     for index, row in enumerate(rows):
         cells = number_form_labels(row.cells)
         if cells == list(row.cells) or (index and _join_rows(rows[index - 1 :])):
@@ -110,7 +113,7 @@ def _names_all(names: Sequence[str], below: Sequence[Row]) -> bool:
 
 
 def _join_rows(rows: Sequence[Row]) -> tuple[str, ...]:
-    """Return the names that the first two rows give together; none if they are not a header."""
+    """Join the first two rows into column names; empty if they are not a two-row header."""
     has_numbers = [_has_number(row) for row in rows[:3]]
     if has_numbers != [False, False, True] or len(_filled(rows[0])) < 2:
         return ()

@@ -1,4 +1,4 @@
-"""Gives all the cells that a workbook has merged the value that they show."""
+"""Copies the value of each merged range of a workbook into all the cells that it covers."""
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Mapping, Sequence

@@ -80,7 +80,7 @@ def drop_non_data(table: Table, numbers: Sequence[int] = (), *, keeps_empty: boo
 
 
 def mark_index_columns(table: Table) -> Table:
-    """Mark the leading columns that an earlier export made of the index of a data frame."""
+    """Mark as an index the leading columns that hold the row labels of an exported data frame."""
     index = list(table.index)
     for name, column in zip(table.names, table.columns, strict=True):
         generated = _GENERATED_NAME.fullmatch(name) and _labels_rows(column)
@@ -170,7 +170,7 @@ def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:
 
 
 def _begins_with_units(table: Table) -> bool:
-    """Whether the first row has words above the numbers, and no value that other rows have."""
+    """Whether the first row holds units: words above numeric columns, and no value that recurs."""
     cells = zip(table.columns, _cells(table, 0), strict=True)
     filled = [(column, cell) for column, cell in cells if not _is_blank(cell)]
     if any(looks_like_number(cell) or _VALUE.match(cell) for _, cell in filled):

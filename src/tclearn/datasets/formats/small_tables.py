@@ -23,7 +23,7 @@ ROWS_MAX: Final = 10_000_000
 """The most rows of a table whose reader has no lower limit."""
 
 _SEPARATORS: Final = "\t;,|"
-"""The first wins a tie, so the cells of a single column keep their commas."""
+"""The candidate separators. The first wins a tie, so a single column keeps its commas."""
 
 RateHeader = Callable[[Iterator[Row]], int]
 """Rates how well some rows begin with the expected header; 0 if they have none."""

@@ -35,7 +35,7 @@ _ROWS_HEADER: Final = b"HEADER RECORD*******OBS"
 _UNICODE_STATA: Final = re.compile(rb"<stata_dta><header><release>(?!117)")
 """The start of a file of Stata 14 or later. Earlier ones state no encoding."""
 _BYTES: Final = "iso8859-1"
-"""The encoding in which each byte is the character of its number."""
+"""The encoding that maps each byte to the character of that number, to read raw bytes."""
 _COMBINING: Final = ("WINDOWS-1255", "WINDOWS-1258")
 """Encodings in which iconv buffers a final letter in case an accent follows. ReadStat then puts
 that letter in the next cell."""

@@ -38,13 +38,13 @@ class TextRows:
     """The number of lines above."""
     separator: str
     is_lenient: bool = False
-    """Whether spaces and text may stand beside a quoted cell, as in files that people type."""
+    """Whether spaces and text may surround a quoted cell, as in hand-typed files."""
 
     @classmethod
     def candidates(
         cls, path: Path, data: bytes, separators: str, *, is_lenient: bool = False
     ) -> list[Self]:
-        """Return a reading for each separator, or for the one that the file states."""
+        """Return a reader for each possible separator, or for the one that a `sep=` line states."""
         if declaration := _SEPARATOR_LINE.match(data):
             return [cls(path, data, declaration.end(), 1, declaration[1].decode(), is_lenient)]
         return [cls(path, data, 0, 0, separator, is_lenient) for separator in separators]

@@ -15,7 +15,7 @@ from tclearn.fl.data.dataset import Dataset, Rows
 
 
 def find_originals(images: npt.NDArray[Any]) -> Rows:
-    """Return for each of the images [n, d] the first that has the same pixels.
+    """Return, for each of the images [n, d], the index of the first one with the same pixels.
 
     A blank image is its own original: many scans have empty slices.
     """
@@ -35,7 +35,7 @@ def find_originals(images: npt.NDArray[Any]) -> Rows:
 
 
 def remark_on_copies(dataset: Dataset) -> Iterator[str]:
-    """Yield a remark for each way in which copies differ from their originals."""
+    """Warn about duplicate images that differ in their set, site, patient or class."""
     originals = dataset.originals
     if originals is None:
         return

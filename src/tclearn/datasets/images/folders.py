@@ -116,7 +116,7 @@ def list_folder(root: Path, semantics: Semantics) -> Listing:
 def _refuse_sites_without_masks(
     root: Path, files: Sequence[FoundFile], listed: Sequence[ImageFile]
 ) -> None:
-    """Refuse images that lie as those of a site do, but under a name that has no masks."""
+    """Refuse a folder that is laid out like a site's, but none of whose images has a mask."""
     site_of = {image.path: image.site for image in listed}
     sites = set(site_of.values())
     surroundings = {
@@ -163,7 +163,7 @@ def find_images(root: Path, semantics: Semantics) -> tuple[list[FoundFile], list
 
 
 def _label_by_folder(root: Path, images: Sequence[FoundFile]) -> tuple[ImageFile, ...]:
-    """Take the folder of each image for its class; images above all classes are strays."""
+    """Label each image by its folder's name; skip images that lie above the class folders."""
     depths = [len(image.folders) for image in images]
     depth = max(sorted(set(depths), reverse=True), key=depths.count)
     if not depth:

@@ -18,13 +18,13 @@ OFFSET_VOXELS_MAX: Final = 0.1
 differently."""
 
 PADDING_FACTORS_MAX: Final = {0.9: 3, 0.5: 16}
-"""Maps a quantile of the volume sizes to the largest factor by which padding may enlarge it."""
+"""For quantiles of the volume sizes, the largest factor by which padding may enlarge them."""
 
 
 def check_same_grid(
     path: Path, header: Header, expected: Header, whose: str, *, only_size: bool = False
 ) -> None:
-    """Check that a file covers another pixel by pixel, in whatever order it stores its axes.
+    """Check that two image files have the same size and voxel grid, in any axis order.
 
     Args:
         whose: Names the other file in a message.
@@ -54,7 +54,7 @@ def check_same_grid(
 
 
 def _share_qform(one: Header, other: Header) -> bool:
-    """Whether two files have the same qform, and one of them states no other grid."""
+    """Whether two NIfTI files have the same qform, and at least one's affine agrees with it."""
     if one.qform is None or other.qform is None or not np.allclose(one.qform, other.qform):
         return False
     affines = (header.affine for header in (one, other) if header.affine is not None)

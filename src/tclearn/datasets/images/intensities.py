@@ -122,7 +122,11 @@ def _measure_gaps(sample: Intensities, moments: Measurements) -> tuple[float, fl
 
 
 def _list_gaps(moments: Measurements, groups: Labels, within: Labels) -> Iterator[float]:
-    """Yield for each channel's moments how far the groups surely lie apart, in image deviations."""
+    """Yield, for each stratum of `within`, the largest gap in brightness or contrast of groups.
+
+    It is taken over all channels, less two standard errors on each side, in units of an image's
+    standard deviation.
+    """
     for stratum in group_positions(within).values():
         parts = (moments[stratum[rows]] for rows in group_positions(groups[stratum]).values())
         large_parts = [part for part in parts if len(part) >= _GROUP_SIZE_MIN]

@@ -168,7 +168,7 @@ def _summarise_mask(path: Path, *, with_transparency: bool) -> _MaskSummary:
 def _read_labels(
     summary: _MaskSummary, table: npt.NDArray[np.uint8], with_transparency: bool
 ) -> FileMask:
-    """Read a mask again, and give its codes the labels in a table."""
+    """Read a mask again, and map its stored codes to labels through the lookup `table`."""
     codes = read_mask(summary.path, with_transparency=with_transparency).codes
     labels = np.full(codes.shape, table[0], np.uint8)
     # Most pixels have the lowest code, and searching for all would take eight bytes each.
@@ -280,7 +280,7 @@ def _too_many_values(path: Path) -> DataError:
 
 
 def _number_in_order(values: Sequence[int], description: Description) -> _Labels:
-    """Make each value a label, after 0 for the background."""
+    """Number the distinct mask values in ascending order as labels, with 0 as the background."""
     values = sorted({0, *values})
     declared = {0: _BACKGROUND} | {
         value: name for value, name in description.labels.items() if name
@@ -290,7 +290,10 @@ def _number_in_order(values: Sequence[int], description: Description) -> _Labels
 
 
 def _number_by_name(values: Sequence[int], description: Description) -> _Labels:
-    """Make the values of one name one label; `background` and `ignore` mean what they say."""
+    """Number the labels by their names in `dataset.json`, merging values with the same name.
+
+    The name `background` gives label 0, and `ignore` gives `IGNORED`.
+    """
     declared = description.labels
     background = next((name for name in declared.values() if fold_text(name) == _BACKGROUND), None)
     if background is None:  # then it is 0, under any name

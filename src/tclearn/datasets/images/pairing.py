@@ -32,7 +32,10 @@ _USUAL_MASKS: Final = ("labels", "labelstr", "masks")
 
 
 def _any_word(words: str) -> re.Pattern[str]:
-    """Match one of the words with its separator, and the set that nnU-Net appends to it."""
+    """Compile a pattern for any of the words in a file or folder name, with its separator.
+
+    It also matches the suffix for a set that nnU-Net appends, such as `Tr` in `imagesTr`.
+    """
     word = rf"(?:{words})(?P<set>tr|ts|va|val)?(?![^\W\d_])"
     return re.compile(rf"(?:^|[ _.-]+|(?<=\d)|(?-i:(?<=[a-z])(?=[A-Z]))){word}", re.IGNORECASE)
 
@@ -92,7 +95,7 @@ def pair_by_folders(files: Sequence[FoundFile]) -> list[Pair]:
 
 
 def pair_by_names(files: Sequence[FoundFile]) -> list[Pair]:
-    """Pair files that are named as masks with others in their folder; see `pair_by_folders`."""
+    """Pair masks such as `a_mask.png` with images in the same folder; see `pair_by_folders`."""
     is_mask = [_MASK_WORD.search(file.stem) is not None for file in files]
     masks = [
         (file.folders, file)
@@ -152,7 +155,10 @@ def _pair(
     masks: Sequence[tuple[Folders, FoundFile]],
     places_of: Callable[[Folders], Sequence[Folders]],
 ) -> list[Pair]:
-    """Pair images with masks, given the place of each mask, and those that an image may have."""
+    """Pair images with masks by file stem and place (the folders without image and mask words).
+
+    `masks` has each mask with its place, and `places_of` gives the places that an image may have.
+    """
     if not masks:
         return []
     by_stem: dict[_Case, list[FoundFile]] = defaultdict(list)
@@ -201,14 +207,14 @@ def _choose(candidates: Sequence[FoundFile], usual_folders: Sequence[str]) -> Pa
 
 @lru_cache(maxsize=1024)
 def _mask_place(folders: Folders) -> Folders | None:
-    """Return the folders without the word for masks; None if they hold none."""
+    """Return a mask's folders without the word for masks; None if they are not folders of masks."""
     level = _mask_level(folders)
     return None if level is None else _drop_words(folders, level)
 
 
 @lru_cache(maxsize=1024)
 def _mask_level(folders: Folders) -> int | None:
-    """Return which of the folders is named for masks; None if they hold none.
+    """Return the index of the folder that is named for masks; None if these hold no masks.
 
     The innermost folder named for masks or images decides: `lung_segmentation/images` holds images.
     """
@@ -222,7 +228,10 @@ def _mask_level(folders: Folders) -> int | None:
 
 @lru_cache(maxsize=1024)
 def _image_places(folders: Folders) -> Sequence[Folders]:
-    """Return the folders without each word for images in turn, and then as they are."""
+    """List the folder paths under which to look for the mask of an image in these folders.
+
+    Each omits a word such as `images` from one folder, innermost first. The unchanged path is last.
+    """
     levels = [level for level, name in enumerate(folders) if _IMAGE_WORD.search(name)]
     return (*(_drop_words(folders, level) for level in reversed(levels)), folders)
 

@@ -50,7 +50,7 @@ def find_patient_ids(files: Sequence[str], pattern: str) -> PatientIds:
 
 
 def with_patients(dataset: Dataset, pattern: str) -> Dataset:
-    """Give the images of folders their patients. As in files, each site has its own ids.
+    """Assign patient ids to images by a pattern in their file names; each site has its own ids.
 
     Raises:
         DataError: As for `find_patient_ids`, or the folders put a patient into two sets.

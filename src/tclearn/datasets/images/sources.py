@@ -182,7 +182,7 @@ def with_listed_images(
 
 
 def find_path_columns(table: "Table", declared: TableSpec) -> TableSpec:
-    """Add to the declarations the column of images, if the table has one."""
+    """Set `image` in the column rules to the first column of image paths, unless it is declared."""
     from ..cells.conversions import read_names  # Arrow loads here
 
     def has_paths(name: str) -> bool:

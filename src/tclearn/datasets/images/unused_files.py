@@ -1,4 +1,4 @@
-"""Tells data from clutter among the files of a folder that its layout does not use.
+"""Decides which of an image folder's unused files are harmless, and which are overlooked data.
 
 Clutter, such as notes, is skipped. Data are refused, because a model would otherwise be trained
 without a site or a lesion.
@@ -74,7 +74,7 @@ def refuse_unread_images(
 
 
 def _identify_case(file: FoundFile) -> tuple[Folders, str, bool]:
-    """Return what a file shares with its conversion: its site, its name, and being a mask."""
+    """Return a key that matches a file with its converted copy: site, stem, and whether a mask."""
     return file.folders[:1], file.stem, is_named_as_mask(file)
 
 
@@ -91,7 +91,7 @@ def _name_unread_format(path: Path) -> str | None:
 
 
 def refuse_converted_twins(images: Sequence[FoundFile]) -> None:
-    """Refuse a picture next to its conversion, which would count as another patient."""
+    """Refuse a picture stored in two formats in one folder, which would count as two patients."""
     first_files: dict[tuple[tuple[str, ...], str], Path] = {}
     for image in images:
         first = first_files.setdefault((image.folders, image.stem), image.path)

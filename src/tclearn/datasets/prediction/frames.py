@@ -86,7 +86,10 @@ class NewRows:
         return "frame" if self.table is None else str(self.table.path)
 
     def find(self, name: str, needed: Container[str]) -> str:
-        """Return a column's heading, given all that a model needs; or raise `DataError`."""
+        """Find the heading of a column that the model needs, in any spelling; or raise `DataError`.
+
+        Headings in `needed` belong to other columns, and are not taken as spellings of this one.
+        """
         if name in self.columns:
             return name
         unused = (other for other in self.columns if other not in needed)
@@ -97,7 +100,10 @@ class NewRows:
         return spellings[0]
 
     def whole_column(self, name: str) -> Column | None:
-        """Return a column as training reads it; None unless it has numbers or a file's text."""
+        """Return a column as an Arrow array if it can be parsed whole; None to go cell by cell.
+
+        That is possible for numbers, and for the text of a file.
+        """
         column = self.columns[name]
         if self.table is not None:
             is_number = arrow.types.is_integer(column.type) or arrow.types.is_floating(column.type)
@@ -175,7 +181,7 @@ def read_new_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float 
 
 
 def _choose_numbers(rows: NewRows, name: str, rule: ColumnRule, typical: float) -> Column:
-    """Return the cells of a measurement: percentages as in training, and no value labels."""
+    """Prepare a numeric column for parsing: resolve value labels and percentages as in training."""
     table = rows.table
     if table is not None and name in table.labels and rule.codebook is None:
         return _as_column(_list_distinct(_read_raw_codes(table, name, rule)), rule)
@@ -210,7 +216,10 @@ def _as_column(cells: _Cells, rule: ColumnRule) -> Column:
 
 
 def _fit_separators(table: Table, name: str, trained: Separators, rule: ColumnRule) -> Separators:
-    """Return the separators for a file's small numbers; warn if its decimals become thousands."""
+    """Choose the number separators for a new file's column of small values.
+
+    Warn if the file's decimal separator is one that training read as separating thousands.
+    """
     is_settled = (trained.decimal is None) != (trained.thousands is None)
     if is_settled or not (table.separator and has_ambiguous_numbers(table.cells(name))):
         return trained
@@ -255,9 +264,10 @@ def _read_raw_codes(table: Table, name: str, rule: ColumnRule) -> Column:
 def _spell_categories(
     rows: NewRows, name: str, categories: Sequence[str], rule: ColumnRule
 ) -> tuple[list[str | None], Rows, bool]:
-    """Return cells as training spells them, the index of each row's, and if they were text.
+    """Spell a column's cells like the training categories.
 
-    A frame's NaN becomes None.
+    Return the spellings, each row's index into them, and whether the cells were text. A frame's NaN
+    becomes None.
     """
     table = rows.table
     if table is None or (rule.codebook and rule.codebook.entries):

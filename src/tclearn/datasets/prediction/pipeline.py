@@ -38,11 +38,11 @@ if TYPE_CHECKING:
 
 _NAN: Final = float("nan")
 _BLOCK_SIZE: Final = 2**16
-"""The values that `predict` takes at a time, so that they stay in the processor's cache."""
+"""The number of input values in a batch of `predict`, chosen to fit the processor's cache."""
 _WIDE_ROWS: Final = 16
-"""The rows that it takes if they are wide, since each batch has to read all the weights."""
+"""The fewest rows in a batch of wide rows, since each batch has to read all the weights."""
 _BATCH_SIZE_MAX: Final = 2**20
-"""The values beyond which a batch takes fewer rows than that."""
+"""The number of input values beyond which a batch has fewer rows than `_WIDE_ROWS`."""
 
 Patients = Mapping[str, Any] | str | PathLike[str] | Iterable[str | PathLike[str]]
 """A data frame, one patient's values by column, or the path of a table, images or a folder."""
@@ -81,7 +81,7 @@ def _order_axes(images: torch.Tensor, shape: list[int]) -> torch.Tensor:
 
 
 def _avoid_markers(values: NDArray[np.float64], markers: Sequence[float]) -> NDArray[np.float64]:
-    """Move a measurement such as `>999` off the marker 999, by the least step of float32."""
+    """Move values that equal a missing-value marker by one float32 step, to keep `>999`."""
     with np.errstate(over="ignore"):
         rounded = np.array(values, np.float32)
     is_marker = np.isin(rounded, np.array(markers, np.float32))
@@ -89,7 +89,7 @@ def _avoid_markers(values: NDArray[np.float64], markers: Sequence[float]) -> NDA
 
 
 def _split_batches(rows: torch.Tensor) -> Sequence[torch.Tensor]:
-    """Leave no row alone in a batch, on which a module with a `squeeze()` may fail."""
+    """Split rows into batches, avoiding a last one of one row, on which `squeeze()` may fail."""
     count, width = rows.shape
     size = max(2, math.ceil(_BLOCK_SIZE / width), min(_WIDE_ROWS, _BATCH_SIZE_MAX // width))
     return torch.tensor_split(rows, list(range(size, count - 1, size)))
@@ -227,7 +227,10 @@ class PreprocessingModel(nn.Module):
             raise DataError(f"expected {expected}: {error}") from None
 
     def _predict_all(self, batches: Iterable[torch.Tensor], thread_count: int) -> torch.Tensor:
-        """Apply a built-in task to each batch, which saves memory, and a custom one to all rows."""
+        """Run the model on all batches, and convert its outputs into the task's predictions.
+
+        A built-in task converts each batch, which saves memory; a custom one gets all rows at once.
+        """
         is_custom = not is_built_in(self._task)
 
         def compute(model: nn.Module, rows: torch.Tensor) -> torch.Tensor:
@@ -336,7 +339,7 @@ class PreprocessingModel(nn.Module):
     def _pool(
         self, values: torch.Tensor, one_hot: torch.Tensor, missing: torch.Tensor
     ) -> torch.Tensor:
-        """Set each feature `is_other`: 1 where its column has a value that no feature names."""
+        """Compute the "other" features: 1 where a row's category has no feature of its own."""
         features = self.preprocessing["features"]
         is_other = torch.tensor(
             ["is_other" in feature for feature in features], device=values.device

@@ -1,4 +1,4 @@
-"""Applies a model to batches, each on one thread, so that neither bits nor speed depend on others.
+"""Runs a model on batches in parallel, one thread each, so that results ignore the thread count.
 
 If torch divided each operation among its threads, each would wait for a thread that has no core,
 and sums would be rounded by the number of threads. Whole batches are divided instead.
@@ -20,7 +20,7 @@ from tclearn.fl.models.module_copies import is_copyable
 from tclearn.fl.training.process_settings import limit_torch_threads
 
 _ALONE_S_MAX: Final = 0.01
-"""Batches that take less CPU time are not spread: their threads would wait for the interpreter."""
+"""The CPU time per batch below which threads are not used, as they would wait for the GIL."""
 
 type Compute = Callable[[nn.Module, torch.Tensor], torch.Tensor]
 
@@ -49,7 +49,7 @@ def map_batches(
 
 
 def _can_spread(model: nn.Module) -> bool:
-    """Whether copies in other threads would do all that the model does in this one."""
+    """Whether the model can run as copies in several threads with the same results and effects."""
     # Dropout draws in the order of the calls, and a hook may record what passes through a layer.
     follows_order = any(
         layer.training or layer._forward_hooks or layer._forward_pre_hooks

@@ -301,7 +301,7 @@ def drop_incomplete_rows(table: Table, spec: TableSpec) -> Table:
 
 
 def drop_if_incomplete(table: Table, spec: TableSpec, name: str) -> TableSpec:
-    """Declare that the rows in which a column is missing are left out, if there are any."""
+    """Add a column to `spec.drop_rows` if it has missing values, so that those rows are dropped."""
     if name in spec.drop_rows or not find_missing(table, name, spec).any():
         return spec
     return replace(spec, drop_rows=(*spec.drop_rows, name))

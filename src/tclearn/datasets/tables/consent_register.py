@@ -104,9 +104,10 @@ def _says_withdrawn(heading: set[str]) -> bool:
 def _refuse_unclear_answers(
     file: Path, columns: Mapping[str, Cells], statuses: Collection[str]
 ) -> None:
-    """Refuse yes and no under a heading that may turn them round, such as `consent_cancelled`.
+    """Refuse a yes/no column whose heading does not show whether yes means withdrawn.
 
-    Without any status, such a column may be the one that tells a register from a list.
+    An example is `consent_cancelled`. If no status column was found, any yes/no column that divides
+    the rows is refused, since it may be what makes the file a register and not a list.
     """
     for name in statuses or columns:
         texts = {fold_text(plain_code(cell)) for cell in columns[name].values()}

@@ -47,7 +47,9 @@ def harmonise(tables: Mapping[str, Table], spec: TableSpec) -> dict[str, Table]:
 
 
 def match_names(tables: Sequence[Table], spec: TableSpec) -> list[Table]:
-    """Give a column that is written `AGE` or `age` the declared name, or else the first.
+    """Unify column names that differ only in spelling, such as `AGE` and `age`, across tables.
+
+    They get the declared spelling, or else the first.
 
     Names stay as they are if one table has several of their spellings.
     """
@@ -93,7 +95,7 @@ def _rename(table: Table, renames: Mapping[str, str]) -> Table:
 
 
 def _choose_decimal_separators(tables: list[Table]) -> list[Table]:
-    """Let a file keep the decimal separator that it shows, if `data.decimal` is for another."""
+    """Let a file keep its own decimal separator if `data.decimal` is meant for another site's."""
     if len(tables) == 1 or tables[0].decimal is None:
         return tables
     separators = [find_own_separator(table, tables[0].decimal) for table in tables]

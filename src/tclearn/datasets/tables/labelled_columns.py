@@ -57,7 +57,7 @@ class _Coding:
 
 
 def apply_labels(tables: list[Table], name: str, spec: TableSpec) -> list[Table]:
-    """Make categories of a column's value labels, or keep its numbers with a remark.
+    """Replace a column's codes by their value labels, or keep the numbers and add a remark.
 
     Raises:
         DataError: The numbers of an outcome are needed, and the files contradict each other.
@@ -150,7 +150,7 @@ def _empty_outlying(codings: list[_Coding], name: str, spec: TableSpec) -> list[
 
 
 def _lacks_second_class(values: set[str], name: str, spec: TableSpec) -> bool:
-    """Whether a column is the label or the survival event, and these values are of one class."""
+    """Whether a column is the label or survival event, and its values lack a second class."""
     positive = MissingValues((*spec.positive, *spec.event))  # matches every spelling of a number
     are_positive = all(value in positive for value in values)
     if name == spec.label:
@@ -198,7 +198,7 @@ def _explain_why_numeric(codings: Sequence[_Coding], name: str, spec: TableSpec)
 
 
 def _is_score(codings: Sequence[_Coding], name: str, spec: TableSpec) -> bool:
-    """Whether a column is a target of several grades, whose labels give no numbers."""
+    """Whether a target column is an ordinal score, whose codes must be kept as numbers."""
     if name not in spec.targets or not spec.semantics.keeps_scores_numeric:
         return False
     if spec.event or spec.censored or spec.present or spec.absent:

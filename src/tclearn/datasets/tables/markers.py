@@ -38,7 +38,10 @@ _MONTH_MAX: Final = 12
 
 
 def check_markers(tables: Sequence[Table], spec: TableSpec) -> None:
-    """Raise `DataError` if the only entry of a list matches no cell, and lists codes that do."""
+    """Raise `DataError` if a scenario wrote several codes as one text, such as `-9, -99`.
+
+    That is assumed if a list's only entry matches no cell, but some of its parts do.
+    """
     if not spec.semantics.refuses_joined_markers:
         return
     for key, entries, names in (*list_markers(tables, spec), *list_outcome_values(spec)):
@@ -72,7 +75,7 @@ def list_outcome_values(spec: TableSpec) -> Iterator[Declaration]:
 
 
 def split_marker(text: str) -> list[str]:
-    """Return the markers that a text would list if it had brackets."""
+    """Split a text such as `-9, -99` into the markers that it seems to list."""
     if is_missing_marker(text):
         return [text]
     if _SEPARATORS.search(text):

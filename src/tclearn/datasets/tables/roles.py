@@ -92,7 +92,7 @@ def read_classes(
 
 
 def _advise_on_empty(spec: TableSpec, positive: Sequence[str]) -> str:
-    """Name the setting for a flag that is `Y` or empty, if rows without a label were left out."""
+    """Suggest how to declare empty labels as negative, if rows without a label were dropped."""
     label = f'{{column: {spec.label!r}, positive: {list(positive)}, negative: [""]}}'
     advice = f"; if an empty cell means no, set data.label: {label}"
     return advice if spec.label in spec.drop_rows else ""
