@@ -9,13 +9,13 @@ from tclearn.formatting.terminal import GAP
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What a result says on one question."""
+    """A labelled group of lines in a result's summary, on one topic such as the ledger."""
 
     label: str
     """The subject of the question, in a word or two."""
     lines: Sequence[Text]
     is_stated: bool = False
-    """Whether it comes from records that no audit checks, so that a page marks it."""
+    """Whether the answer comes from records that no audit checks; an HTML report marks that."""
 
 
 def show_answers(answers: Iterable[Answer], width_min: int = 0) -> Iterator[Paragraph]:

@@ -12,7 +12,7 @@ _EVERY = "all rounds"
 
 
 def find_model(report: AuditReport) -> ModelOrigin | None:
-    """The model that an audit may present; an invalid ledger has none."""
+    """Return the origin of the ledger's last model; None if unknown, or the ledger is invalid."""
     return None if report.judgement is Judgement.INVALID else report.model
 
 

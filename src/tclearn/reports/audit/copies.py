@@ -175,7 +175,7 @@ def find_anchor_mismatches(report: AuditReport) -> set[str]:
 
 
 def _name_replicas(names: Iterable[str], singular: str, plural: str) -> str:
-    """The subject and the verb of a sentence about some replicas."""
+    """Return the subject and verb of a sentence, such as "The replicas of a and b are"."""
     ordered = sorted(names, key=natural_sort_key)
     if len(ordered) == 1:
         preposition = "of" if is_replica_name(ordered[0]) else "in"  # a kept copy has a path

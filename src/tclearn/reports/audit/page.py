@@ -27,7 +27,7 @@ from .verdict import state_causes, state_verdict
 
 
 def audit_page(report: AuditReport, paths: ReportPaths) -> Page:
-    """Lay out an audit as a page of its own. It has no script, so that an auditor can trust it."""
+    """Lay out the HTML report of an audit. It has no script, so that an auditor can trust it."""
     tables = (*list_details(report, paths), *_list_contributors(report))
     checks = [(check,) for check in (*describe_checks(report), *ignored_files(report))]
     verdict = judge_audit(report, state_verdict(report))
@@ -71,7 +71,7 @@ def judge_audit(report: AuditReport, words: str) -> Verdict:
 
 
 def audit_section(run: Path, report: AuditReport, *, has_answers: bool = True) -> PageSection:
-    """Lay out an audit as a section of a run's page, which may have its answers already."""
+    """Lay out an audit as a section of a run's report; `has_answers` includes its summary."""
     checked = Answer("checked", [f"At {'; '.join(describe_checks(report))}."])
     paths = ReportPaths(identify_target(run), run)
     return PageSection(

@@ -109,7 +109,7 @@ def read_steps(reference: Reference | None) -> Iterator[ChainStep]:
 
 
 def name_rounds(blocks: Iterable[tuple[Block, Digest]]) -> dict[int, str]:
-    """By height, name the round that a block ends, if its number differs from the height.
+    """Map heights to labels such as "round 3", where a block ends a round of another number.
 
     Args:
         blocks: The blocks of a chain from the genesis on, with their core hashes.

@@ -55,7 +55,7 @@ class Branch:
     """The hospitals with a replica that ends on this branch and on no other."""
 
     def name_rounds(self) -> dict[int, str]:
-        """By height, name the round that a block ends, if its number differs from the height."""
+        """Map heights to labels such as "round 3", where a block ends a round of another number."""
         return name_rounds((stored.block, stored.core_hash) for stored in self.blocks)
 
     def list_voters(self) -> dict[int, tuple[str, ...]]:

@@ -28,7 +28,7 @@ SIGNERS_MAX: Final = 3000
 
 
 def _count_signers(stored: StoredBlock) -> int:
-    """Measure the text of a block in signers, each of which takes the room of about ten scores."""
+    """Estimate the size of a block's HTML as its number of signers, plus one per ten scores."""
     body = stored.block.core.body
     score_count = len(body.sheets) * len(body.entries) if isinstance(body, ModelCandidate) else 0
     return len(stored.block.seal.votes) + score_count // 10

@@ -77,12 +77,12 @@ def list_names(names: Iterable[str]) -> str:
 
 
 def sort_names(names: Iterable[str]) -> tuple[str, ...]:
-    """Sort hospitals as a reader expects them."""
+    """Sort hospital names in natural order, so that `hospital-2` precedes `hospital-10`."""
     return tuple(sorted(names, key=natural_sort_key))
 
 
 def describe_quorums(fork: Fork, liars: Set[str], honest: Set[str] = frozenset()) -> str:
-    """Add up both quorums: ``on each side, 5 hospitals make a quorum of 5``.
+    """Describe a fork's two quorums, as in ``on each side, 5 hospitals make a quorum of 5``.
 
     Only the given hospitals are called Byzantine or honest. The certificates alone tell neither:
     in PBFT, an honest hospital may vote for another block in a later view.
@@ -102,7 +102,7 @@ def _add_up(quorum: Set[str], liars: Set[str], honest: Set[str]) -> str:
 
 
 def count_members(members: Set[str], liars: Set[str], honest: Set[str]) -> str:
-    """Count a group by what is known of it: ``3 Byzantine hospitals and 2 honest hospitals``."""
+    """Count Byzantine, honest and other members: ``3 Byzantine hospitals and 1 other hospital``."""
     unknown = members - liars - honest
     groups = {
         "Byzantine hospital": members & liars,

@@ -121,7 +121,7 @@ def _draw_blocks(tree: ChainTree, columns: Mapping[int, int]) -> Iterator[Markup
 
 
 def _name_look(look: BlockLook) -> str:
-    """Name a kind of block; only the run knows which models are poisoned."""
+    """Name a kind of block, with the "not audited" mark if it is called poisoned."""
     return look.words + (UNAUDITED_SIGN if look is POISONED else "")
 
 

@@ -102,7 +102,7 @@ def design_table(comparison: Comparison, runs: slice = slice(None)) -> Table:
 
 
 def _list_settings(comparison: Comparison) -> list[ComparisonRow]:
-    """The settings that differ, without the expectations: they follow the other settings."""
+    """The settings that differ between the runs, except `expect`, which follows from the others."""
     rows = comparison.sections.get("scenario", ())
     return [row for row in rows if not row.name.startswith("expect.")]
 

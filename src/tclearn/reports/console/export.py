@@ -1,4 +1,4 @@
-"""What an exported model takes and returns, as lines of text."""
+"""Describes the input, output and decision cut-off of an exported model, as lines of text."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -21,7 +21,7 @@ _ONLY_IN_JSON: Final = frozenset({"run", "data", "environment", "unreleased"})
 
 
 def describe_genesis(genesis: Genesis) -> Iterator[tuple[str, str]]:
-    """Yield a label and a text for each rule. A rule without a wording shows its plain values."""
+    """Yield a label and a description for each rule of a genesis; unknown ones as plain values."""
     yield "members", list_hospitals(genesis.nodes)
     yield "rule", f"{genesis.protocol}, {genesis.rule}, {plural(genesis.round_count, 'round')}"
     for label, text in _describe_quorum_sets(genesis.quorum_sets):

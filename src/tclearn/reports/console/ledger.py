@@ -60,7 +60,7 @@ _SCORE_COLUMNS = {
     "local_score": "local",
     "local_min": LOCAL_MIN,
 }
-"""By column of the table of verdicts, the name under which a verdict states that value."""
+"""Maps each score column of the verdicts' CSV to the score's name in a signed verdict."""
 _NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer's turn"
 
 
@@ -236,7 +236,7 @@ def _block(
 
 
 def _describe_proofs(entry: Entry) -> str:
-    """The statement proven of the block's updates; empty if they have no proofs."""
+    """Say what the norm proofs of a block's updates prove; empty unless all updates have one."""
     body = entry.block.core.body
     updates = body.updates if isinstance(body, ModelCandidate | CollectionCandidate) else ()
     has_proofs = bool(updates) and all(update.proof is not None for update in updates)

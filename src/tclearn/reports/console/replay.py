@@ -154,7 +154,7 @@ def _end(height: int | None, head: str | None) -> str:
 
 
 def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterator[Text]:
-    """Yield a bounded account of a replay, and say how to see the rest."""
+    """Yield the lines of a replay's timeline, limited in number, and say how to see the rest."""
     slots = [
         (slot, list(events)) for slot, events in groupby(_in_order(timeline), lambda m: m.slot)
     ]

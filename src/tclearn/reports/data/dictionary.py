@@ -270,7 +270,7 @@ def collect_remarks(check: DataCheck) -> tuple[str, ...]:
 
 
 def _list_remarks(check: DataCheck) -> list[str]:
-    """Return the remarks that are no stops."""
+    """Return the data check's remarks, without the problems that prevent a run (`stops`)."""
     findings = (finding for finding in check.dictionary.findings if finding.effect == REMARK)
     return [*check.dictionary.remarks, *join_findings(findings)]
 

@@ -82,7 +82,7 @@ def _shares_by_site(dataset: Dataset, counts: LabelCounts) -> dict[str, dict[str
 
 
 def _intensities_by_site(dataset: Dataset) -> dict[str, dict[str, float]]:
-    """Describe a sample of each site's images, in the unit of the deepest files."""
+    """Return intensity statistics of sample images by site, scaled to the highest bit depth."""
     if len(dataset.image_shape) < 3 or dataset.sites is None:
         return {}
     sample, by_site = measure_intensities(dataset), {}

@@ -33,7 +33,7 @@ class Verdict:
     reason: str
     """The explanation of the headline; each line is a paragraph."""
     label: str = ""
-    """The fixed words that ``--json`` gives to programs, if they differ from `words`."""
+    """The fixed form of the headline that ``--json`` gives, if it differs from `words`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Absent:
     why: str
     """The reason why the part is missing, and a remedy."""
     chart: Chart | None = None
-    """The chart itself, if it merely adds nothing to the page; ``--figures`` still writes it."""
+    """The chart, if it was left out only as redundant; ``--figures`` still writes it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +131,7 @@ class Page:
     stated_repeat: Labelled = ()
     """Further rows like those of `repeat`, which are marked as not audited."""
     opens_with_verdict: bool = False
-    """Whether the verdict stands above the summary, because it overrules that."""
+    """Whether the headline (`verdict`) is shown above the summary, which it overrules."""
     has_scripts: bool = True
     """Whether the page may have scripts; one with only text and plain tables needs none."""
     sites: Mapping[str, str] = field(default_factory=dict)
@@ -172,7 +172,7 @@ def collect_figures(page: Page) -> tuple[Chart | Diagram, ...]:
 
 
 def unfold_charts(parts: Iterable[Part | None]) -> tuple[Chart, ...]:
-    """The charts among some parts, with all those of each choice."""
+    """Return the charts among a page's parts, including those in a `Choice` or an `Absent`."""
     charts: list[Chart] = []
     for part in parts:
         if isinstance(part, Choice):

@@ -18,7 +18,7 @@ from tclearn.formatting.markup import Markup
 from ..charts.chart import QuorumChart
 
 _ID: Final = r"(?<![\w/=-])(?:{})(?![\w-]|/(?!twin)|\.(?!twin\b)\w)"
-"""One of some ids, unless it is part of a longer name, a path or a setting."""
+"""The pattern of a hospital's id (`{}`) that is not part of a longer name, a path or a setting."""
 _MARKUP: Final = re.compile(
     r"(?P<kept><(?P<name>code|pre|text|h1|blockquote)\b.*?</(?P=name)>)"
     r'|(?P<start><[^<>]*? title=")(?P<hint>[^"]*)(?P<end>[^<>]*>)|<[^<>]*>|(?P<text>[^<>]+)',

@@ -10,7 +10,7 @@ from tclearn.simulation.runs.reading.results import RunResult
 
 
 def find_acted_faults(run: RunResult) -> dict[int, Fault]:
-    """The faults that acted, by their index; all of them in a run without accounts."""
+    """Return the faults that took effect, by index; all if the run recorded no diagnostics."""
     accounts = () if run.facts.accounts is None else run.facts.accounts.faults
     idle = {index for index, entry in enumerate(accounts) if not entry.acted}
     return {index: entry for index, entry in enumerate(run.scenario.faults) if index not in idle}
@@ -29,7 +29,7 @@ def expand_acted_faults(run: RunResult) -> tuple[Fault, ...]:
 
 
 def hospital_tables(run: RunResult) -> Iterator[Table]:
-    """Yield the table of the hospitals' accounts, if the run has them."""
+    """Yield a table of each hospital's updates and last block, if the run recorded them."""
     accounts = run.facts.accounts
     if accounts is None:
         return

@@ -15,16 +15,19 @@ from ..audit.verdict import write_audit_headline
 from ..page.parts import Page, PageSection, Part
 
 _OF_HOSPITALS: Final = {Cause.MISCONDUCT, Cause.FORK, Cause.STEP_LIMIT, Cause.CONSENT}
-"""The causes that simulated attackers leave in a ledger which nobody has touched since."""
+"""The causes of an invalid audit that simulated attackers can produce without file tampering."""
 
 
 def is_altered(audit: AuditReport) -> bool:
-    """Whether an audit found more than what the hospitals themselves did."""
+    """Whether an audit found a problem that the hospitals' misconduct does not explain."""
     return not _OF_HOSPITALS.issuperset(list_causes(audit))
 
 
 def open_with_audit(page: Page, audit: AuditReport) -> Page:
-    """Put the audit's answer first, and fold away what the run states, without its colours."""
+    """Rearrange a run's report so that the failed audit comes first.
+
+    The run's unaudited results are collapsed, and lose their colours.
+    """
     stated = PageSection(
         "stated",
         "What the run states",

@@ -1,4 +1,4 @@
-"""The answers of a run, for the terminal and its report: on its ledger, attack, model and privacy.
+"""Builds the labelled summary of a run, on its ledger, attack, model and privacy.
 
 T is the test set.
 """
@@ -34,11 +34,11 @@ _NOTABLE_LEAD_PPM: Final = 10_000
 """A lead over pooled training from which readers would conclude that federation is better."""
 _STYLES: Final = {"held": good, "violated": bad}
 _QUESTIONS: Final = {"public": "privacy"}
-"""The measurements that stand under another label than their own."""
+"""Maps a measurement's label to the label under which the summary shows it, if that differs."""
 
 
 def list_answers(run: RunResult, ending: RunEnding) -> list[Answer]:
-    """Answer each question about a run. All answers rest on the simulator's own records."""
+    """Return a run's summary lines by topic. All come from the simulator's unaudited records."""
     scenario, facts = run.scenario, run.facts
     # An empty list keeps the place of a measurement that only some runs have.
     answers: dict[str, list[Text]] = {
@@ -169,7 +169,7 @@ def _format_test_score(score: int, metric: str) -> str:
 
 
 def _has_unclear_lead(facts: Summary, score: int, pooled: int) -> bool:
-    """Whether a score looks better than that of pooled training, which is within its interval."""
+    """Whether the score is notably above the pooled baseline, although its CI includes that."""
     scores = facts.performance.scores if facts.performance else ()
     interval = scores[0].interval if scores else None
     return interval is not None and interval[0] <= pooled <= score - _NOTABLE_LEAD_PPM

@@ -126,7 +126,7 @@ def _explain_unconvicted(run: RunResult, ending: RunEnding) -> Iterator[str]:
 
 
 def list_attackers(run: RunResult) -> list[str]:
-    """The hospitals whose attacks acted, except those whose stolen key merely signed poison."""
+    """Return the hospitals that did attack, except those whose stolen key merely signed poison."""
     victims = {name for name in _find_impersonated(run) if _only_poisons(run, name)}
     acting = dict.fromkeys(name for names in _group_attackers(run).values() for name in names)
     return [name for name in acting if name not in victims]

@@ -163,7 +163,7 @@ def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Par
 
 
 def _is_saturated(positive: NDArray[np.bool_], risks: Numbers) -> bool:
-    """Whether the risks that were rounded to 0 or 1 have lost an order that the AUROC needs."""
+    """Whether so many risks are tied at exactly 0 or 1 that the curve misstates the AUROC."""
     cases = risks[positive]
     controls = risks[~positive]
     tied_pairs = sum(int((cases == end).sum()) * int((controls == end).sum()) for end in (0, 1))

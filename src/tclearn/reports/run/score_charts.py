@@ -179,9 +179,10 @@ def score_table(run: RunResult) -> Iterator[Table]:
 
 
 def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:
-    """Keep the scores that rest on at least `ROWS_MIN` rows, and reveal none that do not.
+    """Return the scores that may be shown without exposing fewer than `ROWS_MIN` rows.
 
-    A run with arrivals or withdrawals states no row counts, so its predictions are counted instead.
+    Scores that would reveal a hidden one by subtraction are dropped too. A run with arrivals or
+    withdrawals states no row counts, so its predictions are counted instead.
     """
     counts = Counter[str | None]()
     if any(score.row_count is None for score in scores):
@@ -210,7 +211,7 @@ def _list_summed(run: RunResult) -> list[GainRow]:
 
 
 def _choose_hidden(counts: Mapping[str | None, int], given: set[str | None]) -> set[str | None]:
-    """Add the small sites, and then the next smallest until together they have `ROWS_MIN` rows.
+    """Return the sites to hide: those `given`, small ones, and more to reach `ROWS_MIN` rows.
 
     The whole test set, None, less the sites that are shown gives the hidden ones together.
     """

@@ -78,7 +78,10 @@ def panel_parts(results: StudyFacts) -> Iterator[Part]:
 
 
 def _choose_panel_axes(results: StudyFacts, axes: Axes) -> Axes:
-    """As many axes as fit into one figure; the last, if possible the attack, gives its columns."""
+    """Choose the study's axes that get a panel per value, up to `PANELS_MAX` panels.
+
+    The last axis, if possible that of the attack, gives the columns.
+    """
     attacks = {find_failure_axis(results), *(results.fault_axes or ())}
     panel_axes: Axes = []
     count = 1
@@ -139,7 +142,7 @@ def _asks_for_rate(results: StudyFacts) -> bool:
 
 
 def _choose_defence_axis(results: StudyFacts, axes: Axes) -> str | None:
-    """The axis of the lines; if possible, one that sets neither the attack nor the size."""
+    """Choose the axis that gets a line per value; if possible, neither the attack nor the size."""
 
     def mixes_measures(name: str) -> bool:
         pairs = {(repr({**cell.axes, name: None}), cell.estimate.of) for cell in results.cells}

@@ -69,7 +69,7 @@ def count_hospitals(cell: CellResult) -> int:
 
 
 def counts_all_faults(cells: Sequence[CellResult]) -> bool:
-    """Whether any cell has only the counted faulty hospitals, so that one third is its bound."""
+    """Whether some cell has no faults but those swept, so that a mark at one third applies."""
     return not all(any(cell.own_faults.values()) for cell in cells)
 
 
@@ -153,7 +153,7 @@ def _make_key(key: str, words: Sequence[str], number: int) -> str:
 def select_at[Entry: (CellResult, ThresholdResult)](
     entries: Sequence[Entry], where: Where
 ) -> list[Entry]:
-    """The entries at a point; values match only if they have the same type."""
+    """Return the cells or thresholds with the axis values in `where`; `True` does not match 1."""
     return [
         entry
         for entry in entries

@@ -40,7 +40,7 @@ _SYMBOLS: Final[Mapping[Symbol, str]] = {
 
 
 def threshold_parts(results: StudyFacts | Mapping[str, Any]) -> Iterator[Part]:
-    """Located thresholds against the number of hospitals, or side by side.
+    """Yield charts of the thresholds: lines against the number of hospitals, or else bars.
 
     Args:
         results: The results of a study, or the content of ``results.json``; cells are not needed.
@@ -177,5 +177,5 @@ def _draw_bars(results: StudyFacts) -> Chart | None:
 
 
 def theory_name(drawn: Sequence[Line]) -> str:
-    """The legend entry of theory, which appears only once."""
+    """Return the legend entry "theory", or "" if a line in `drawn` already shows theory."""
     return "" if any(line.look == "theory" for line in drawn) else "theory"

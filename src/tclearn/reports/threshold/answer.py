@@ -56,13 +56,13 @@ def state_ledger(rows: Mapping[str, Tolerance], size: int) -> str:
 
 
 def find_weakest_of_ledger(rows: Mapping[str, Tolerance]) -> Tolerance:
-    """The row of the ledger that is known to tolerate the fewest attackers."""
+    """Of the ledger's failure modes, return the one known to tolerate the fewest attackers."""
     ledger = (rows[name] for name in _EFFECTS)
     return min(ledger, key=lambda row: (row.breaks != 0, row.tolerated is not None, row.tolerated))
 
 
 def is_ledger_settled(rows: Mapping[str, Tolerance]) -> bool:
-    """Whether no unsettled row of the ledger may hide a lower threshold."""
+    """Whether the ledger's threshold is certain: no undecided failure mode could lower it."""
     weakest = find_weakest_of_ledger(rows)
     if weakest.breaks == 1:
         return weakest.certainty.is_settled
@@ -101,7 +101,7 @@ def explain_doubt(model: Tolerance, scores: ModelScores | None) -> str:
 
 
 def tabulate_attackers(rows: Mapping[str, Tolerance], scores: ModelScores | None) -> Table:
-    """A row for each number of attackers; neighbouring numbers with equal answers share one."""
+    """Tabulate the ledger's state and the model's loss by number of attackers; merge equal rows."""
     halt = rows["halt"]
     model = rows["model"]
     effects = {**_EFFECTS, "halt": "cuts off a hospital"} if halt.stranded else _EFFECTS

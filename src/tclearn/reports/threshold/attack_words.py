@@ -38,11 +38,11 @@ ATTACK_WORDS: Final = {
     "long-randomness": "invalid commitments",
     "sabotage": "sabotage of sums",
 }
-"""The attacks that the search tries by itself, in words that fit a cell of the table."""
+"""The description of each built-in attack of the search by its label, short enough for a table."""
 
 
 def word_attack(label: str) -> str:
-    """The words for a label; any other attack is quoted as the user's scenario names it."""
+    """Describe an attack by its label; an unknown label is quoted as it is."""
     return ATTACK_WORDS.get(label, f"'{label}'")
 
 

@@ -22,7 +22,7 @@ _REASONS: Final[Mapping[NoBackdoor, str]] = {
 
 
 def count_harming(scores: ModelScores | None) -> int | None:
-    """The number of attackers that `state_harms` names; None without a serious harm."""
+    """Return the number of attackers in the first targeted harm that may be serious, or None."""
     harms = scores.aimed if scores else ()
     return next((len(harm.hospitals) for harm in harms if harm.may_be_serious), None)
 

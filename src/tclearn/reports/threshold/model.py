@@ -94,7 +94,7 @@ def name_metric(scores: ModelScores | None) -> str:
 
 
 def list_framing(scores: ModelScores | None) -> list[ScoreDrop]:
-    """The drops whose attackers have honest hospitals quarantined more often than chance does."""
+    """Return the attack results that quarantine honest hospitals more often than honest runs do."""
     if scores is None or not scores.drops:
         return []
     usual = scores.quarantined_honest / scores.seeds
@@ -106,7 +106,7 @@ def list_framing(scores: ModelScores | None) -> list[ScoreDrop]:
 
 
 def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
-    """Yield a heading and the YAML of the plans that break the model or frame a hospital."""
+    """Yield a heading and YAML faults for each worst, targeted or quarantine-causing attack."""
     if scores is None:
         return
     breaking = [drop for drop in scores.drops if drop.value > scores.margin]
@@ -123,7 +123,7 @@ def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
 
 
 def group_attackers(drop: ScoreDrop) -> dict[str, list[str]]:
-    """The hospitals of a plan, by the label of their attack."""
+    """Group the attackers behind a score loss by the label of their attack."""
     by_attack: dict[str, list[str]] = {}
     for fault in drop.faults:
         if "attack" in fault:
@@ -182,7 +182,7 @@ def describe_mechanism(drop: ScoreDrop) -> Iterator[str]:
 
 
 def name_attackers(drop: ScoreDrop) -> str:
-    """The hospitals of a plan, by name unless each seed has others."""
+    """Name the attackers behind a score loss; by size, if they differ from seed to seed."""
     if not drop.by_size:
         return list_hospitals(drop.hospitals)
     count = len(drop.hospitals)

@@ -80,7 +80,7 @@ _LABELS: Final = {
 }
 """The label on the page of each line whose name in the terminal is too short to explain it."""
 _COMMANDS: Final = ("replay", "see")
-"""The lines that begin with a command; that of the fork ends with one."""
+"""The labels of lines that begin with a command; the line on a fork ends with one."""
 
 
 def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
@@ -162,7 +162,7 @@ def tolerance_page(folder: Path) -> Page:
 
 
 def _tabulate_evidence(facts: ToleranceFacts, folder: Path) -> Table:
-    """The named lines of the terminal, with a label and whole sentences for each topic."""
+    """Tabulate the evidence lines of ``--verbose``, with full labels and whole sentences."""
     rows: list[tuple[str, str]] = []
     for name, line in describe_evidence(facts, folder):
         text = line if name in _COMMANDS else capitalise(line)

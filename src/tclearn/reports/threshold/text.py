@@ -50,7 +50,7 @@ _DEFENCE_NAMES: Final = {
 def tolerance_table(
     thresholds: Mapping[str, Tolerance], hospital_count: int, scores: ModelScores | None = None
 ) -> Table:
-    """One row for each way to fail."""
+    """Tabulate each kind of failure with the attackers that it tolerates and that cause it."""
     lines: list[tuple[Text, ...]] = []
     for name in filter(thresholds.get, FAILURES):
         row = thresholds[name]
@@ -103,7 +103,7 @@ def describe_evidence(
 
 
 def _describe_replay(halt: Tolerance) -> Iterator[tuple[str, str]]:
-    """Yield the command that repeats the exact order of messages in a halt by liars."""
+    """Yield the `explore` command that replays a halt's exact message schedule, if there is one."""
     if halt.case is not None and not halt.members:
         options = command_line(["--termination", "--case", halt.case, *_permission()])
         yield "replay", f"tclearn explore SCENARIO {options}"
@@ -136,7 +136,7 @@ def describe_extent(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[s
 
 
 def _list_caveats(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
-    """Yield what limits the thresholds; a note that several rows share stands once."""
+    """Yield the caveats of the thresholds; one that several kinds of failure share appears once."""
     yield from describe_extent(result)
     rows_by_note: dict[str, list[str]] = {}
     for name in FAILURES:
@@ -161,7 +161,7 @@ def _describe_fork(run: ForkRun, folder: Path) -> str:
 def compare_with_third(
     thresholds: Mapping[str, Tolerance], hospital_count: int, scores: ModelScores | None = None
 ) -> str:
-    """Say which rows were broken, or which harm was done, by fewer than a third of all."""
+    """Say which failures or targeted harms fewer than one third of the hospitals caused."""
     early = {name: r for name, r in thresholds.items() if breaks_below_third(r, hospital_count)}
     clauses = [
         f"{name_failure(name, row).rstrip('*')} with {plural(row.breaks or 0, 'attacker')}"
@@ -185,7 +185,7 @@ def compare_with_third(
 
 
 def breaks_below_third(row: Tolerance, hospital_count: int) -> bool:
-    """Whether fewer than one third of a row's members broke it."""
+    """Whether fewer than one third of the hospitals caused this kind of failure."""
     return row.breaks is not None and 3 * row.breaks < (_count_members(row, hospital_count) or 0)
 
 
@@ -275,7 +275,7 @@ def _as_options(settings: Sequence[str]) -> Span:
 
 
 def _describe_breaks(tolerance: Tolerance, size: int | None) -> str:
-    """The breaking number with its share, and a mark if the model may yet tolerate it."""
+    """Format the fewest attackers that caused a failure, with their share; "?" marks doubt."""
     if tolerance.certainty is Certainty.UNMEASURED:
         return _EMPTY
     least, most = tolerance.tolerated_here or (None, None)
@@ -287,5 +287,5 @@ def _describe_breaks(tolerance: Tolerance, size: int | None) -> str:
 
 
 def _count_members(tolerance: Tolerance, hospital_count: int) -> int | None:
-    """The number of hospitals among which a row was measured; None if it was not recorded."""
+    """The number of hospitals among which a threshold was measured; None if it was not recorded."""
     return tolerance.member_count if tolerance.members else hospital_count

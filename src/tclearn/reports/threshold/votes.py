@@ -1,4 +1,4 @@
-"""The real votes of `tclearn threshold`, as a table and as a chart."""
+"""Shows how often attackers swayed the vote on trained models, as a table and as a chart."""
 
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -14,7 +14,7 @@ _EMPTY: Final = "\N{EN DASH}"
 
 
 def tabulate_counts(votes: RealVotes) -> Table:
-    """A row for each share, with its counts, its interval and the score on the test set T."""
+    """Tabulate the honest models lost and poisoned ones adopted, by the number of attackers."""
     rows = [
         (
             name,

@@ -1,4 +1,4 @@
-"""A radar chart. 0 % is a ring, so that a zero has a point and a missing value has none."""
+"""Draws a radar chart as SVG. 0 % is an inner ring, so a zero differs from a missing value."""
 
 from collections.abc import Iterator, Sequence
 from math import cos, sin, tau
