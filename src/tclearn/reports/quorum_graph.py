@@ -89,7 +89,7 @@ def _build_player(report: QuorumAnalysis) -> PageSection | None:
 
 
 def _verdict(report: QuorumAnalysis) -> Verdict:
-    """The worst finding; a design is good only if no single node or group can fork it."""
+    """Return the headline: the worst finding; good only if no node or group can fork alone."""
     if not report.has_quorum:
         return Verdict("bad", "There is no quorum", "The network cannot decide.")
     if report.intersection is None:

@@ -265,7 +265,7 @@ def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> 
 
 
 def collect_remarks(check: DataCheck) -> tuple[str, ...]:
-    """Return the remarks on skipped parts and suspicious values."""
+    """Return all remarks of a data check: skipped parts, suspicious values, blocking problems."""
     return (*_list_remarks(check), *check.stops)
 
 

@@ -115,7 +115,7 @@ def _clean(label: str) -> str:
 
 
 def _is_distinct(hospital: str, site: str) -> bool:
-    """Whether an id hides its site's name, and cannot be mistaken for a word of the page."""
+    """Whether to relabel an id inside sentences: it hides its site's name, and is no plain word."""
     if hospital in (site.lower(), f"site-{site.lower()}"):
         return False
     if re.fullmatch("[a-z]*", hospital):

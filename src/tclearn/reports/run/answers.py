@@ -1,6 +1,6 @@
 """Builds the labelled summary of a run, on its ledger, attack, model and privacy.
 
-T is the test set.
+The terminal and the HTML report both show it. T is the test set.
 """
 
 from collections.abc import Iterator
@@ -31,7 +31,7 @@ from .ending_text import (
 from .fork_text import explain_fork
 
 _NOTABLE_LEAD_PPM: Final = 10_000
-"""A lead over pooled training from which readers would conclude that federation is better."""
+"""The lead over pooled training, in millionths, from which readers take federation as better."""
 _STYLES: Final = {"held": good, "violated": bad}
 _QUESTIONS: Final = {"public": "privacy"}
 """Maps a measurement's label to the label under which the summary shows it, if that differs."""

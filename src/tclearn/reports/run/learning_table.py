@@ -92,7 +92,7 @@ def _describe_model(scenario: Scenario, sizes: Dimensions | None) -> str:
 
 
 def _has_invitations(tree: ChainTree | None) -> bool:
-    """Whether a rule invited trainers, in a ledger format that draws only the invited."""
+    """Whether a custom rule chose who trains, in a ledger format where only those are drawn."""
     match [stored.block.core.body for stored in tree.branches[0].blocks] if tree else []:
         case [Genesis() as genesis, *rest] if genesis.format.draws_only_invited:
             return any(isinstance(body, ModelCandidate) and body.invited.trainers for body in rest)

@@ -213,7 +213,8 @@ def _list_summed(run: RunResult) -> list[GainRow]:
 def _choose_hidden(counts: Mapping[str | None, int], given: set[str | None]) -> set[str | None]:
     """Return the sites to hide: those `given`, small ones, and more to reach `ROWS_MIN` rows.
 
-    The whole test set, None, less the sites that are shown gives the hidden ones together.
+    The next smallest sites are added until the hidden ones have that many rows together, because
+    subtracting the shown sites from the whole test set (the key None) reveals their sum.
     """
     hidden = given | {site for site, count in counts.items() if count < ROWS_MIN}
     for site in sorted(filter(None, counts), key=counts.__getitem__):

@@ -49,7 +49,10 @@ def place_steps(steps: Sequence[Step]) -> list[Box]:
 
 
 def _divide(steps: Sequence[Step]) -> list[list[Step]]:
-    """Divide steps into rows: each joins the earlier of the last two that fits, or opens one."""
+    """Divide steps into rows.
+
+    A step joins the earlier of the last two rows that it fits into, or else opens a new row.
+    """
     rows: list[list[Step]] = []
     for step in steps:
         free = list(takewhile(partial(_fits, step), reversed(rows[-2:])))

@@ -72,7 +72,7 @@ def _add_to_score(
 
 
 def _draw_worst(honest: float, scores: ModelScores) -> Line:
-    """The score under the worst attack of each number, with the interval of its drop."""
+    """Return the line of scores under the worst attack, by number of attackers, with intervals."""
     drops, metric = scores.drops, scores.metric
     notes = (f"{describe_attack(drop)}: {percent_of_one(honest - drop.value)}" for drop in drops)
     return Line(

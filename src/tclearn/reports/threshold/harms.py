@@ -28,7 +28,7 @@ def count_harming(scores: ModelScores | None) -> int | None:
 
 
 def state_harms(scores: ModelScores | None, conjunction: str = "but") -> str:
-    """The headline's clause on serious harms, with its comma; empty without any."""
+    """Return a clause like ", but 2 attackers can plant a backdoor"; empty without serious harm."""
     serious = [harm for harm in scores.aimed if harm.may_be_serious] if scores else []
     deeds = []
     for harm in serious:

@@ -1,4 +1,4 @@
-"""Describes the evidence for the model's threshold: the drops, who is harmed, and the plans."""
+"""Describes the evidence for the model's threshold: score losses, who is harmed, and attacks."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -69,7 +69,7 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
 
 
 def explain_silence(scores: ModelScores) -> Iterator[tuple[str, str]]:
-    """If silence broke the model, yield whether more rounds undo it, and what poison costs."""
+    """If silent attackers broke the model, say whether more rounds help, and what poison costs."""
     if (delay := scores.delay) is not None:
         verdict = {
             "below": "this only delays the training",
@@ -245,7 +245,7 @@ def _describe_loss(group: GroupDrop) -> str:
 
 
 def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
-    """Yield what the drops do not cover: another patient sample, rare runs, and other attacks."""
+    """Yield caveats on the measured losses: other patients, rare failures, and other attacks."""
     drops = scores.drops
     if scores.test_set is not None and any(drop.low_here is not None for drop in drops):
         intervals = join_names([describe_interval(drop.low, drop.high) for drop in drops])

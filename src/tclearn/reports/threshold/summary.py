@@ -85,7 +85,7 @@ def _warn_of_stalling(result: _Result) -> Iterator[tuple[str, str]]:
 
 
 def _list_limits(result: _Result) -> Iterator[str]:
-    """Yield the clauses without which the answer would mislead."""
+    """Yield the caveats that must accompany the thresholds, such as an incomplete search."""
     rows = result.thresholds
     model = result.thresholds["model"]
     yield from (f"'{name}' differs from theory" for name in rows if rows[name].agrees is False)

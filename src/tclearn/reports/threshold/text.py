@@ -116,7 +116,10 @@ def _permission() -> list[str]:
 def _describe_repeat(
     thresholds: Mapping[str, Tolerance], folder: Path
 ) -> Iterator[tuple[str, str]]:
-    """Yield the command that shows the weakest row failing, and the rows that have one too."""
+    """Yield the command that reproduces the failure with the fewest attackers.
+
+    It also names the other failures that have a scenario file.
+    """
     files = {name: file for name in FAILURES if (file := thresholds[name].scenario_file)}
     if not files:
         return
@@ -126,7 +129,7 @@ def _describe_repeat(
 
 
 def describe_extent(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
-    """Yield why runs are missing, if any are."""
+    """Yield why the search is incomplete: a fixed attacker count, --quick, or an interruption."""
     if (count := result.thresholds["model"].attackers) is not None:
         yield "attackers", f"the model was attacked by {count}, and by no other number"
     if result.quick:
@@ -185,7 +188,7 @@ def compare_with_third(
 
 
 def breaks_below_third(row: Tolerance, hospital_count: int) -> bool:
-    """Whether fewer than one third of the hospitals caused this kind of failure."""
+    """Whether fewer than a third of the hospitals in a failure's measurement caused it."""
     return row.breaks is not None and 3 * row.breaks < (_count_members(row, hospital_count) or 0)
 
 

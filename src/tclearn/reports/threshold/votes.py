@@ -14,7 +14,7 @@ _EMPTY: Final = "\N{EN DASH}"
 
 
 def tabulate_counts(votes: RealVotes) -> Table:
-    """Tabulate the honest models lost and poisoned ones adopted, by the number of attackers."""
+    """Tabulate the shares of lost and adopted models, with intervals and test scores."""
     rows = [
         (
             name,
