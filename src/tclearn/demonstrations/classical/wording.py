@@ -23,7 +23,7 @@ _STEPS: Final = {
     ClassicalStep.SIGNATURE: ("V    signatures of the hashes", "one bit flipped"),
     ClassicalStep.MODEL: ("VI   signed model", "another model and hash"),
 }
-"""The data of each step, and the attacker's way to tamper with it."""
+"""For each step, the description of its data and of how the attacker tampers with them."""
 
 
 def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> Output:

@@ -40,7 +40,10 @@ class Proof:
 
 
 class NormProof:
-    """Proves that `PROVEN` parameters are short, with a challenge of eight bits."""
+    """The paper's Sigma proof that an update's first `PROVEN` parameters have a small norm.
+
+    Its challenge has eight bits.
+    """
 
     def __init__(self, norm_bound: float, random: np.random.Generator) -> None:
         self._random, self._deviation = random, 12 * norm_bound

@@ -26,7 +26,7 @@ _FRACTIONS: Final = Fractions(global_ppm=100_000, local_ppm=50_000, test_ppm=300
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ScreeningCohort:
-    """A cohort, made ready to learn from."""
+    """A preprocessed data set, split into volunteers for training and people to screen."""
 
     name: str
     """Where the rows come from."""

@@ -63,7 +63,10 @@ def train_and_screen(
     joined: Path | None,
     advance: Callable[[], None],
 ) -> tuple[str, Screening, dict[str, Any]]:
-    """Train with volunteers, screen others, keep vaults, and let some of them join a study."""
+    """Train a model on a cohort's volunteers, and screen other people under encryption.
+
+    Also run the trial of vaults, and write the records of those who join a study to `joined`.
+    """
     pin()
     dataset = read_cohort(cohort)
     people = split_screening_cohort(dataset, seed)

@@ -103,7 +103,7 @@ def run_vault_trial(people: ScreeningCohort, directory: Path, seed: int) -> Vaul
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Year:
-    """A visit was added, and the year's model ran on all visits so far."""
+    """One year of a vault trial, in which a visit is added and a new model scores all visits."""
 
     model: ModelFile
     result: ResultFile
@@ -151,7 +151,7 @@ def _terms(numbers: Floats) -> dict[Term, float]:
 
 
 def _cloud_reads(history: _VaultHistory, model: Scorer) -> frozenset[str]:
-    """The values that show in all that the cloud has received or computed for one person."""
+    """Return which of "record", "model" and "score" the cloud can read for one person."""
     last, public = history.years[-1], history.vault.public_key
     cloud_bytes = [public.encryption, public.relinearisation, last.result.scores]
     cloud_bytes += dict(last.model.weights).values()

@@ -143,7 +143,11 @@ def _attacks(scenario: Scenario) -> Iterator[tuple[str, _Attacked]]:
 
 
 def _targets(timeline: Timeline) -> tuple[Sequence[Samples], Samples]:
-    """Return the rows that were trainable before withdrawal, and test rows of the same blocks."""
+    """Return the attack's members and non-members.
+
+    Members are the rows that could be trained on before their withdrawal. Non-members are test rows
+    of the same data blocks.
+    """
     withdrawn = []
     blocks = set()
     for records in timeline.train:

@@ -69,7 +69,10 @@ from .register import (
 from .suspects import SuspectModel, load
 
 _CERTAIN_P: Final = 1e-6
-"""The p-value below which an original is refused as marked, since its owner has no other."""
+"""The p-value below which the model given as `--original` is refused as already watermarked.
+
+It is this strict because the owner has no other original to give.
+"""
 
 _Reader = Callable[[bytes, int], OwnerMark]
 """Reads the mark of a key and a length from one model."""
@@ -162,7 +165,10 @@ def _require_member(name: str, end: ChainState) -> NodeId:
 def _choose_marking_rows(
     scenario: Scenario, run: Path, end: ChainState, node: NodeId, unmarked: SuspectModel
 ) -> Samples:
-    """The rows and labels on which a hospital may train without noise at the end of a run.
+    """Return the samples on which a hospital trains its watermark, which happens without noise.
+
+    These are its remaining training rows; with `privacy`, the shared validation set as the model
+    labels it.
 
     Raises:
         MarkError: The data are not here, or all its rows were withdrawn.

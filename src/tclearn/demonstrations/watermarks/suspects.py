@@ -1,4 +1,4 @@
-"""Reads a perceptron that other programs saved again, to search it for watermarks.
+"""Reads a possibly leaked logistic or MLP model from any common format, to trace watermarks.
 
 The file may be safetensors, a PyTorch checkpoint or ONNX, with any floating-point type, tensor
 names and metadata. No code in it is run. `fl.models.model_files`, which reads the ledger, is

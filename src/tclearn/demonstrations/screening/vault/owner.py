@@ -98,7 +98,10 @@ class VaultOwner:
         ]
 
     def explain_misread(self, result: ResultFile) -> dict[int, str]:
-        """Return, by visit, why its score is not the one that the model gives in plaintext."""
+        """Return, by visit number, why its encrypted score differs from the plaintext model's.
+
+        Visits whose score is correct are left out.
+        """
         self._check(result.owner, "this result")
         reasons = {}
         for number, sealed in enumerate(result.cells, 1):

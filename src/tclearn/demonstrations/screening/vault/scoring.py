@@ -41,7 +41,7 @@ _SHIFT: Final = 16
 
 
 class Term(NamedTuple):
-    """One number of a visit. Its name is public, and does not depend on the measurement."""
+    """One input of a visit's score. Its name is public, and does not depend on the measurement."""
 
     kind: Literal["one", "value", "present", "equals"]
     """The constant 1, a number (0 if missing), whether a cell is filled, or a one-hot entry."""
@@ -144,10 +144,11 @@ def respell_categories(visit: Ciphertexts, columns: Sequence[ModelColumn]) -> Ci
 def fold_weights(
     weights: Sequence[float], bias: float, preprocessing: Mapping[str, Any]
 ) -> dict[Term, float]:
-    """Return the weight of each term, for a linear score of features as in `PreprocessingModel`.
+    """Fold a model's preprocessing into its weights, and return the weight of each `Term`.
 
-    A flag has two values, so it is clipped exactly. The clipping of a number is not linear, so the
-    score is the model's only within the `bounds` of each column.
+    The features are those of `PreprocessingModel`. A flag has two values, so it is clipped exactly.
+    The clipping of a number is not linear, so the score is the model's only within the `bounds` of
+    each column.
     """
     clip = preprocessing["clip"] or math.inf
     folded = defaultdict(float, {ONE: bias})
@@ -220,7 +221,7 @@ def score_visits(
 
 
 def plaintexts(value: float, weight: float) -> tuple[float, float]:
-    """Return a value and a weight as their ciphertexts hold them."""
+    """Return a value and a weight scaled by `_SHIFT`, as they are just before encryption."""
     return value / _SHIFT, weight * _SHIFT
 
 

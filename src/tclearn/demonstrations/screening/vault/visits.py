@@ -91,7 +91,10 @@ def _names(
     strict: bool,
     pools: bool,
 ) -> list[str]:
-    """The category of each row. Unless `strict`, others may occur: a model names only some."""
+    """Return each row's category. Unless `strict`, it need not be among the `allowed` ones.
+
+    A model may name only some of a column's categories.
+    """
     column = table.cells(name)
     texts = [text_at(column, row) for row in range(len(table))]
     matches = {category: category for category in allowed}

@@ -22,13 +22,13 @@ from .errors import VaultError
 PATIENT: Final = "patient"
 BAND_YEARS: Final = 10
 OLDEST_BAND: Final = 90
-"""Higher ages are rare enough to identify a person."""
+"""The age band into which all higher ages are merged, because they could identify a person."""
 
 _AGE: Final = re.compile(
     r"(pt|pat|patient|subject|rid|visit|onset|baseline)?ages?((at|in|of|y|dx|diag|onset)\w*)?"
     r"|(lebens|patienten)?alter|edad|eta|idade|leeftijd|alder|wiek|возраст|ηλικια|\w*年[齢龄]"
 )
-"""One word of `split_words`; not `stage`, `dosage` or `agent`."""
+"""Matches a word for "age" from `split_words`, but not `stage`, `dosage` or `agent`."""
 
 Record = Mapping[str, str]
 

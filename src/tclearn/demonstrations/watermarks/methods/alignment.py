@@ -1,4 +1,4 @@
-"""Finds the hidden units of a model in another that was trained or copied from it.
+"""Undoes the permutation and scaling of a suspect model's hidden units against the original.
 
 A model's outputs do not change if its hidden units are reordered, or if a unit's inputs are
 multiplied by a number and its outputs divided by it. Either hides every watermark that is read by

@@ -63,7 +63,7 @@ def _content(images: Images) -> list[Value]:
 
 
 def _embed(images: Images, signature: bytes) -> Images:
-    """Embed a signature, and the data needed to undo it, in the differences of 0."""
+    """Embed a signature, and the data to undo that, in pairs of equal neighbouring pixels."""
     left, right = _pairs(images)
     white = right == _WHITE  # cannot be raised, so these are recorded and restored
     lowered = np.where(white, _WHITE - 1, right)
@@ -106,6 +106,6 @@ def _extract(images: Images) -> tuple[Images, bytes]:
 
 
 def _pairs(images: Images) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
-    """Neighbours in each line, as views; the last column of an odd width is unpaired."""
+    """Return views of the left and right pixel of each pair; an odd last column is unpaired."""
     even = images.shape[2] // 2 * 2
     return images[:, :, 0:even:2], images[:, :, 1:even:2]

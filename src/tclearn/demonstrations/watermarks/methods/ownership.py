@@ -97,7 +97,11 @@ def extract(weights: Weights, key: bytes, bit_count: int = BIT_COUNT) -> OwnerMa
 
 
 def extract_in_any_order(weights: Weights, key: bytes, bit_count: int = BIT_COUNT) -> OwnerMark:
-    """Read a mark with the units of its layer at one scale, in the order that fits the key best.
+    """Read a watermark from a model whose hidden units may be permuted and rescaled.
+
+    The units of the marked layer are normalised, and put in the order that fits the key best. The
+    p-value counts every order, so this finds only long marks in few units. Those are the marks that
+    change the units too much for them to be recognised by the unmarked model.
 
     The p-value counts every order, so this finds only long marks in few units. Those are the marks
     that change the units too much for them to be recognised by the unmarked model.

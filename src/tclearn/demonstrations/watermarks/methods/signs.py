@@ -39,7 +39,7 @@ Floats = NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True)
 class Match:
-    """How well values agree with the signs of one name."""
+    """The result of correlating a suspect's values with one recipient's secret signs."""
 
     name: str
     """The owner of the signs."""
@@ -50,19 +50,19 @@ class Match:
 
 
 def fair_signs(key: bytes, purpose: str, *, count: int) -> Floats:
-    """Return the signs that a key has for a purpose, float64[count] of -1 and 1."""
+    """Derive unbiased secret signs from a key and a purpose: float64[count] of -1 and 1."""
     data = np.frombuffer(expand_seed(_seed(purpose, key), -(-count // 8)), dtype=np.uint8)
     return np.unpackbits(data, count=count).astype(np.float64) * 2 - 1
 
 
 def signs(key: bytes, purpose: str, name: str, count: int) -> Floats:
-    """Return the signs of a name, float64[count] of -1 and 1; all names share the same biases."""
+    """Derive a recipient's secret signs, float64[count] of -1 and 1, with biases that all share."""
     uniform = _uniform(_seed(purpose, key, name), count)
     return np.where(uniform < _biases(key, purpose, count), 1.0, -1.0)
 
 
 def match(name: str, values: Floats, key: bytes, purpose: str, searched: int = 1) -> Match:
-    """Compare values with the signs of a name.
+    """Correlate a suspect's values with the secret signs of the recipient `name`.
 
     Args:
         values: The values to search, float64[n].

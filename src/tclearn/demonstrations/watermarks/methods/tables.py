@@ -30,9 +30,9 @@ _DIGIT_MAX: Final = 0.1
 _QUARTILE_DEVIATIONS: Final = 1.349
 """The interquartile range of a normal distribution, in standard deviations."""
 _NEAR: Final = 0.5
-"""How far a cell may lie from that of the row with the same id, in standard deviations."""
+"""The largest distance of a leaked cell from the original with its id, in standard deviations."""
 _NEAR_SHARE_MIN: Final = 0.95
-"""The share of rows that must be so near; otherwise the ids were changed, and match nothing."""
+"""The share of leaked rows that must be within `_NEAR`; otherwise ids count as changed."""
 
 _PURPOSE: Final = "table-mark"
 
@@ -126,7 +126,10 @@ def _read_changes(
 
 
 def _match_ids(original: Floats, suspect: Floats) -> Iterator[tuple[Rows, Rows]]:
-    """For each column of distinct whole numbers, the suspect's and the original's equal rows."""
+    """For each column that may hold ids, yield the matching row indices of suspect and original.
+
+    Such a column has distinct whole numbers.
+    """
     for ids, leaked in zip(original.T, suspect.T, strict=True):
         if (ids == np.floor(ids)).all() and len(np.unique(ids)) == len(ids):
             _, found, own = np.intersect1d(leaked, ids, return_indices=True)
