@@ -62,7 +62,7 @@ class NormProof:
         return Proof(commitment, announcement, response)
 
     def forge(self, update: Floats) -> Proof:
-        """Prove any update: bet on the challenge 1, and retry until the hash yields it."""
+        """Forge a proof of any update: assume the challenge 1, and retry until it is drawn."""
         commitment = self._commit(self._blinded(_PROOF_SCALE * update[:PROVEN]))
         for _ in range(_GUESSES_MAX):
             response = self._mask()

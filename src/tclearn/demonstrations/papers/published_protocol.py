@@ -51,7 +51,7 @@ class Experiment:
     """The bound on an update's norm, which the paper calls tau."""
 
     def attacking(self, hospital_count: int) -> range:
-        """The attackers: the second-last hospital, as in the paper, and those before it."""
+        """The attackers' indices: the second-last hospital, as in the paper, and earlier ones."""
         return range(hospital_count - 1 - self.attackers, hospital_count - 1)
 
 

@@ -46,7 +46,7 @@ class SecretKeyFile:
     frozen=True,
 )
 class PublicKeyFile:
-    """Lets a researcher encrypt and a cloud multiply."""
+    """A vault's public keys, for a researcher to encrypt and a cloud to multiply ciphertexts."""
 
     KIND: ClassVar = "public key"
     encryption: bytes

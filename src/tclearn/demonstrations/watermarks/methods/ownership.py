@@ -103,9 +103,6 @@ def extract_in_any_order(weights: Weights, key: bytes, bit_count: int = BIT_COUN
     p-value counts every order, so this finds only long marks in few units. Those are the marks that
     change the units too much for them to be recognised by the unmarked model.
 
-    The p-value counts every order, so this finds only long marks in few units. Those are the marks
-    that change the units too much for them to be recognised by the unmarked model.
-
     Raises:
         SpecError: The layer is too small for this many bits.
     """

@@ -109,7 +109,7 @@ def trace_table(
 def _read_changes(
     original: Floats, suspect: Floats, is_marked: NDArray[np.bool_], scale: Floats
 ) -> Floats:
-    """Match the rows, and return the change of each original cell on a scale, float64[n * d]."""
+    """Match leaked rows to originals; return each cell's change over `scale`, float64[n * d]."""
     original_scaled, suspect_scaled = (
         np.nan_to_num((table / scale)[:, is_marked]) for table in (original, suspect)
     )
