@@ -87,7 +87,7 @@ def _draw_worst(honest: float, scores: ModelScores) -> Line:
 
 
 def _draw_defence(facts: ToleranceFacts, metric: str | None) -> Iterator[Line]:
-    """The chosen defence, at the one number of attackers against which it was tried."""
+    """Yield the suggested defence's point, at the one number of attackers that it faced."""
     defence = facts.defence
     count = facts.thresholds["model"].breaks
     if defence is None or count is None:
