@@ -1,4 +1,4 @@
-"""A cache of decoded array items, for many encodings that contain the same ones.
+"""A cache of decoded CBOR array items, for many encodings that contain the same items.
 
 Replicas of a ledger contain different subsets of the same signed entries. No encoding is a prefix
 of another, so data that continue with all bytes of a known item contain exactly that item.
@@ -15,7 +15,7 @@ ITEM_CONTAINERS_MAX: Final = 8
 
 
 class CachedItem(NamedTuple):
-    """An item of an array, and what decoding it counts towards the limits of an encoding."""
+    """A decoded array item, with the depth and container count that the decoder's limits need."""
 
     encoding: bytes
     """The item's complete encoding."""
@@ -34,7 +34,7 @@ class DecodeCache:
         self._items: dict[bytes, CachedItem] = {}
 
     def find(self, data: bytes, at: int, depth: int) -> CachedItem | None:
-        """The item that begins at an offset, if it was read at this depth before."""
+        """Return the cached item that `data` has at offset `at`, if it was read at this depth."""
         item = self._items.get(data[at : at + ITEM_SIZES.start])
         if item is not None and item.depth == depth and data.startswith(item.encoding, at):
             return item

@@ -24,7 +24,7 @@ from .errors import CutShortError, EncodingError, TooLargeError
 
 @dataclass(frozen=True, slots=True)
 class Encoded:
-    """A result of `encode` as a part of a larger value; its nesting is not counted again."""
+    """An already encoded value, to embed in a larger one; its nesting is not counted again."""
 
     data: bytes
     """The encoded bytes, which are copied into the result unchecked."""
@@ -124,7 +124,10 @@ def _encode(values: Sequence[Any], depth: int, write: Callable[[bytes], None]) -
 
 @lru_cache
 def _kind_of(other: type) -> type:
-    """The type that another is encoded as, such as ``str`` for an enum of texts; else itself."""
+    """Map a subclass to the basic type that encodes it, such as ``str`` for a string enum.
+
+    A type that cannot be encoded is returned unchanged.
+    """
     if issubclass(other, Mapping):
         return dict
     return next((kind for kind in other.__mro__ if kind in _KINDS), other)

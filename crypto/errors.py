@@ -12,7 +12,7 @@ class CryptoError(Error):
 
 
 class EncodingError(CryptoError):
-    """Bytes are not the one encoding of a value, or a value has no encoding."""
+    """Bytes are not a canonical encoding, or a value cannot be encoded."""
 
 
 class CutShortError(EncodingError):
@@ -57,7 +57,7 @@ class MaskingError(CryptoError):
 
 
 class HomomorphicError(CryptoError):
-    """A ciphertext is malformed or exhausted, or numbers do not fit the parameters."""
+    """A ciphertext is malformed or has no multiplication left, or numbers are out of range."""
 
 
 class ChannelError(CryptoError):

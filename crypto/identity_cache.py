@@ -14,11 +14,15 @@ from functools import wraps
 from typing import Final
 
 SEAL_ENTRIES_MAX: Final = 1024
-"""The size of caches of signed entries. It fits a block of 340 hospitals: 3 MiB with ML-DSA-65."""
+"""The size of the caches of signed entries in blocks. It fits a block of 340 hospitals: 3 MiB with
+ML-DSA-65."""
 
 
 def cache_by_identity[A, R](count_max: int) -> Callable[[Callable[[A], R]], Callable[[A], R]]:
-    """Remember the results for up to `count_max` objects; exceptions are not remembered."""
+    """Memoise a one-argument function by object identity, for up to `count_max` objects.
+
+    Exceptions are not cached.
+    """
 
     def decorate(function: Callable[[A], R]) -> Callable[[A], R]:
         cache: dict[int, tuple[A, R]] = {}  # holds each object, so that its id is not reused

@@ -19,7 +19,8 @@ SEED_SIZE: Final = 32
 
 
 _ZEROS: Final = memoryview(bytes(2**20))
-"""The plaintext; allocating it for each stream would take as long as encrypting it."""
+"""The zeros that are encrypted to make a stream; allocating them for each stream would take as long
+as encrypting them."""
 
 
 def expand_seed(seed: bytes, size: int) -> bytes:

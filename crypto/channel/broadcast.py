@@ -14,7 +14,8 @@ from ..errors import ChannelError
 from .records import OVERHEAD, Receiver, Sender
 
 COPY_OVERHEAD: Final = OVERHEAD + 32 + 16
-"""Bytes that each receiver gets beyond the message: the key in a record, and a tag."""
+"""The bytes that each receiver gets in addition to the message: the record with the message's key,
+and an authentication tag."""
 
 _NONCE: Final = bytes(12)
 """A fixed nonce is safe, because each key encrypts one message."""

@@ -77,7 +77,10 @@ class SessionKeys:
 
 
 class PendingSession:
-    """An offer that awaits its answer. It holds the ephemeral key until ``accept`` takes it."""
+    """The initiator's side of an unanswered handshake; it holds the ephemeral private key.
+
+    `accept` takes the key out.
+    """
 
     def __init__(self, link: Link, message: bytes, key: KemPrivateKey) -> None:
         self.link = link
@@ -141,7 +144,7 @@ def answer(
 
 
 def accept(pending: PendingSession, answered: bytes, answerer: PublicKey) -> SessionKeys:
-    """Return the keys of a session whose offer was answered, and forget the fresh key.
+    """Finish a handshake at the initiator: return the session keys, and drop the ephemeral key.
 
     Raises:
         ChannelError: If the answer is malformed, answers another offer, or is not signed by that
@@ -160,7 +163,7 @@ def accept(pending: PendingSession, answered: bytes, answerer: PublicKey) -> Ses
 
 
 def handshake_size(link: Link, sender: NodeId, algorithm: Algorithm) -> int:
-    """Return the bytes of a member's offer or answer, without making or signing it."""
+    """Return the size of a member's handshake message in bytes, without building or signing it."""
     if sender == link.low:
         fields = [*link.fields, bytes(link.suite.public_key_size)]
     else:
@@ -169,7 +172,7 @@ def handshake_size(link: Link, sender: NodeId, algorithm: Algorithm) -> int:
 
 
 def _verify_fields(message: bytes, label: str, key: PublicKey, node: NodeId) -> list[Value]:
-    """Return the fields of a message whose last one is the signature of the others."""
+    """Decode a handshake message, verify its final signature, and return the signed fields."""
     try:
         value = decode(message, size_max=MESSAGE_SIZE_MAX)
         if not isinstance(value, list) or not value or not isinstance(value[-1], bytes):

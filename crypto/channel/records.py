@@ -33,7 +33,7 @@ _NUMBER: Final = struct.Struct(">Q")
 
 
 class Sender:
-    """One direction of a session, at its sender."""
+    """Encrypts and numbers the messages that one member sends in a session."""
 
     def __init__(self, keys: SessionKeys, sender: NodeId) -> None:
         self._link = keys.link
@@ -42,7 +42,7 @@ class Sender:
         self._cipher = ChaCha20Poly1305(keys.key_of(sender))
 
     def encrypt(self, kind: str, data: bytes) -> bytes:
-        """Return the next record.
+        """Encrypt a message as the session's next numbered record.
 
         Raises:
             ChannelError: The session has had all its records.
@@ -58,7 +58,7 @@ class Sender:
 
 
 class Receiver:
-    """One direction of a session, at its receiver."""
+    """Decrypts the messages from one member of a session, and refuses replayed ones."""
 
     def __init__(self, keys: SessionKeys, sender: NodeId, *, ordered: bool = False) -> None:
         self._link = keys.link
@@ -69,7 +69,7 @@ class Receiver:
         self._seen = 0  # bit i: number _next - 1 - i was received
 
     def decrypt(self, kind: str, record: bytes) -> bytes:
-        """Return the message of a record.
+        """Check a record's number against replays, and return the decrypted message.
 
         Raises:
             ChannelError: The record is truncated, altered or of another kind, direction, epoch or

@@ -51,9 +51,9 @@ class CkksParameters:
     depth: int
     """The multiplicative depth."""
     scale_bits: int
-    """Binary places of a number, about fifteen of which are noise."""
+    """The fractional bits of a number; about the last fifteen are noise."""
     integer_bits: int
-    """Binary digits before the point, of the largest result."""
+    """The bits of the integer part of the largest result."""
 
     @property
     def slots(self) -> int:
@@ -62,7 +62,7 @@ class CkksParameters:
 
     @property
     def prime_bits(self) -> tuple[int, ...]:
-        """Bits of each prime: the one that remains, one for each product, one for keys."""
+        """The bit length of each prime: the base prime, one per product, and one for the keys."""
         end = self.scale_bits + self.integer_bits
         return (end, *(self.scale_bits,) * self.depth, end)
 
@@ -333,7 +333,7 @@ def _primes(parameters: CkksParameters) -> list[int]:
 
 @lru_cache(maxsize=8)
 def _scales(parameters: CkksParameters) -> tuple[float, ...]:
-    """Return the scale of each level: the square of the one above over its prime."""
+    """Return the CKKS scale of each level: the square of the scale above, divided by its prime."""
     scales = [2.0**parameters.scale_bits]
     for prime in reversed(_primes(parameters)[1:]):
         scales.append(scales[-1] ** 2 / prime)
@@ -392,7 +392,7 @@ def _key_size(parameters: CkksParameters, polynomials: int) -> int:
 
 
 def _galois_element(parameters: CkksParameters, steps: int) -> int:
-    """Return the power of X that X is replaced by (SEAL, ``util/galois.cpp``)."""
+    """Return the Galois element for a rotation by `steps` slots (SEAL, ``util/galois.cpp``)."""
     if steps % parameters.slots == 0:
         raise HomomorphicError(f"expected a rotation by no multiple of {parameters.slots} slots")
     return pow(3, steps % parameters.slots, 2 * parameters.degree)

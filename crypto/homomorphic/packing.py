@@ -1,4 +1,4 @@
-"""Vectors of integers as plaintexts, and plaintexts as summands of ciphertexts.
+"""Packs vectors of integers into BFV plaintexts, and scales those for encryption.
 
 *Packing* writes several integers into one coefficient, as digits, to save ciphertexts. *Scaling*
 moves a plaintext to the high bits of a ciphertext's coefficients, above the noise.
@@ -21,7 +21,7 @@ from .negacyclic import Ints, multiply_elementwise
 from .parameters import DEGREE, Packing, modulus, primes
 
 STRIDE: Final = DEGREE // N
-"""The elements of the norm proof's ring that a polynomial interleaves."""
+"""The number of the norm proof's ring elements that are interleaved in one plaintext."""
 
 
 def pack(packing: Packing, values: Ints) -> Ints:
@@ -59,7 +59,7 @@ def unpack(packing: Packing, plaintexts: Ints, value_count: int) -> Ints:
 
 
 def scale(packing: Packing, plaintexts: Ints) -> Ints:
-    """Return q m / t, rounded down, for plaintexts m: residues int64[count, 3, 8192]."""
+    """Scale plaintexts m to the ciphertext modulus: floor(q m / t), int64[count, 3, 8192]."""
     t = packing.modulus
     # That is (q m - rest) / t, and q m vanishes modulo each prime.
     rest = multiply_elementwise(modulo(plaintexts, t), modulus() % t, t)

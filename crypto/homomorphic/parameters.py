@@ -25,7 +25,7 @@ PRIME_BITS: Final = (54, 54, 55, 20)
 """The bit lengths of SEAL's primes. The last prime only lets the encrypting party recover its
 randomness (see `bfv`), and is never sent."""
 TERNARY_VARIANCE: Final = 2 / 3
-"""The variance of a coefficient of u, and of a member's secret."""
+"""The variance of a coefficient of the encryption randomness u, and of a member's secret key."""
 ERROR_VARIANCE: Final = 10.5
 """The variance of a coefficient of an error, which is a centred binomial of -21 to 21."""
 
@@ -33,11 +33,13 @@ ROWS: Final = 10
 """The number of responses in a proof of knowledge. Each divides its soundness error by 2 N =
 2^14."""
 SLACK: Final = 2
-"""A proof of knowledge is about this multiple of a ciphertext, so holders decrypt that multiple."""
+"""The factor by which a proof of knowledge is relaxed: it covers this multiple of a ciphertext, so
+the members decrypt that multiple."""
 WIDTH: Final = 2**32
-"""W: the number of values of a response's entry, and of the digit of c_1 that is not hashed."""
+"""W: the number of values that an entry of a proof's response can take. It is also the range of the
+low digit of c_1, which the proof does not hash."""
 CHALLENGE_WEIGHT: Final = 2 * PAIRS
-"""The monomials in a challenge of the proof of content."""
+"""The number of nonzero coefficients in a challenge of the proof of content."""
 PROOF_ATTEMPTS_MAX: Final = 2048
 """The maximum number of masks that a prover tries. The longest update takes about 15 on average."""
 
@@ -82,7 +84,7 @@ class Packing:
 
     @cached_property
     def base(self) -> int:
-        """p: the number of values that an integer of a sum may have.
+        """p: the prime base in which integers are packed; it exceeds the range of their sums.
 
         The proof of content divides by differences of challenges. They are invertible modulo a
         prime that is 5 modulo 8 and exceeds their squared norm.
@@ -128,7 +130,7 @@ def rejection_margin(variance: float, weight: int) -> int:
 
 
 def proven_noise(member_count: int) -> float:
-    """Return nu: the most noise that the key adds to twice a proven ciphertext.
+    """Return nu, a bound on the decryption noise of twice a ciphertext with a valid proof.
 
     It bounds the root mean square of the coefficients, also for an author that knows the key.
     """
@@ -139,7 +141,7 @@ def proven_noise(member_count: int) -> float:
 
 
 def flooding_exponent(packing: Packing, member_count: int) -> int:
-    """Return r: each member floods each coefficient uniformly between -2^r and 2^r."""
+    """Return r: a member adds uniform noise between -2^r and 2^r to its decryption share."""
     step = modulus() // packing.modulus
     room = step // (4 * member_count)  # all together take half of what rounding forgives
     return room.bit_length() - 1

@@ -10,7 +10,7 @@
 An *author* is a member whose vector is in the sum, and its *own seed* generates its self mask.
 
 This package knows no network or ledger. The caller decides which seeds are revealed, and must never
-reveal a member's own seed together with its pairwise seeds.
+reveal a member's own seed together with all its pairwise seeds.
 
 Source: Bonawitz et al., Practical secure aggregation (CCS 2017); docs/spec/secure-aggregation.md.
 """

@@ -23,7 +23,7 @@ Ints: TypeAlias = NDArray[np.int64]
 """Signed integers. Each docstring says whether they are reduced modulo p."""
 
 Stream: TypeAlias = tuple[int, bytes]
-"""A sign and a 32-byte seed. The seed's words are added (1) or subtracted (-1)."""
+"""A sign and a 32-byte seed: the seed's pseudorandom words are added (1) or subtracted (-1)."""
 
 _WORD_SIZE = 4
 _BLOCK = 2**13
@@ -31,12 +31,12 @@ _BLOCK = 2**13
 
 
 def uniform_words(seed: bytes, count: int) -> Words:
-    """Return the first words of the stream of a 32-byte seed that are below p: uint32[count]."""
+    """Expand a 32-byte seed to `count` uniform residues modulo p, by rejection: uint32[count]."""
     return apply_streams(np.zeros(count, np.uint32), [(1, seed)])
 
 
 def apply_streams(words: Words, streams: Iterable[Stream]) -> Words:
-    """Return words with those of some streams added to them, or taken away."""
+    """Add the pseudorandom streams of seeds to a vector modulo p, each with its sign."""
     size = min(len(words), _BLOCK)
     sources = [(sign, _blocks(seed, size)) for sign, seed in streams]
     masked = np.empty_like(words)
@@ -72,7 +72,7 @@ def residues(values: Ints) -> Words:
 
 
 def nearest(words: Words) -> Ints:
-    """Return the integers nearest to zero that words represent."""
+    """Convert residues modulo p to signed integers between -p/2 and p/2."""
     return np.where(words > P // 2, words - np.int64(P), words)
 
 

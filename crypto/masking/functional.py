@@ -45,9 +45,10 @@ class Functional:
     params: Params
     """The parameters of the author's norm proof."""
     left: NDArray[np.float64] = field(repr=False)
-    """Limbs of a_r, the low ones first: float64[8, m + 16]."""
+    """The random vectors a_r, split into 16-bit halves, the low ones first: float64[8, m + 16]."""
     right: Ints = field(repr=False)
-    """c_1 b_r, .., c_R b_r, b_r: residues int64[R + 1, 4, 256]."""
+    """The random vectors b_r times each challenge c_1..c_R, and then b_r itself: residues int64[R +
+    1, 4, 256]."""
 
     def of(self, mask: Mask) -> Values:
         """Return the checksum F of a mask, or of masked vectors."""
@@ -55,7 +56,7 @@ class Functional:
         return self._apply(blocks.reshape(self.params.blocks + 1, -1, N), self.right)
 
     def of_response(self, response: Ints) -> Values:
-        """Return a^T z b of a response, int64[m + 16, 256]."""
+        """Return the checksum a^T z b of a norm proof's response z, int64[m + 16, 256]."""
         return self._apply(modulo(response, P)[None], self.right[-1:])
 
     def _apply(self, blocks: Words | Ints, right: Ints) -> Values:
@@ -69,7 +70,7 @@ class Functional:
 
 
 def functional(params: Params, seed: bytes, proof: bytes) -> Functional:
-    """Return the functional of an author.
+    """Derive the random linear checksum of an author from a seed and its norm proof.
 
     Args:
         seed: 32 bytes that follow from all that the author has signed in the slot.

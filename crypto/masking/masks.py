@@ -38,18 +38,19 @@ class Mask:
     """
 
     payload: Words = field(repr=False)
-    """Added to the payload, uint32[R (m + 16) 256]."""
+    """The mask of the submitted vector (update and commitment randomness), uint32[R (m + 16)
+    256]."""
     response: Words = field(repr=False)
-    """Added to the mask of the response, uint32[(m + 16) 256]."""
+    """The mask of the norm proof's random vector y, uint32[(m + 16) 256]."""
 
 
 def payload_count(params: Params) -> int:
-    """Return the number of words in a payload."""
+    """Return the length of a masked vector: the update with its commitment's randomness."""
     return params.blocks * params.payload * N
 
 
 def response_count(params: Params) -> int:
-    """Return the number of words in the mask of a response."""
+    """Return the length of the norm proof's masked random vector y."""
     return params.payload * N
 
 
@@ -59,7 +60,7 @@ def pair_of(member: str, other: str) -> PairName:
 
 
 def own_mask(params: Params, seed: bytes) -> Mask:
-    """Return the mask from a member's own seed."""
+    """Expand a member's private seed to its self mask."""
     return _mask(params, [_own_streams(seed)])
 
 
@@ -69,7 +70,7 @@ def pair_mask(params: Params, seed: bytes, author: str, partner: str) -> Mask:
 
 
 def derive_mask(params: Params, author: str, own_seed: bytes, pairs: Mapping[str, bytes]) -> Mask:
-    """Return the mask of a member: its own one, and those of its pairs.
+    """Return a member's whole mask: its self mask plus its pairwise masks.
 
     Args:
         author: The member's name.
@@ -91,7 +92,7 @@ def remove_mask(
     own_seeds: Iterable[bytes],
     absent: Mapping[tuple[str, str], bytes],
 ) -> Ints:
-    """Return the sum behind a masked one, int64[R, m + 16, 256].
+    """Remove the masks that do not cancel from a masked sum: int64[R, m + 16, 256].
 
     Args:
         masked_sum: The sum of some members' masked vectors.
@@ -105,12 +106,12 @@ def remove_mask(
 
 
 def _own_streams(seed: bytes) -> tuple[Stream, Stream]:
-    """Return the masks of payload and response from a member's own seed."""
+    """Derive the two streams of a self mask: for the submitted vector, and for the proof's y."""
     return (1, derive_secret(seed, _PAYLOAD)), (1, derive_secret(seed, _RESPONSE))
 
 
 def _pair_streams(seed: bytes, author: str, partner: str) -> tuple[Stream, Stream]:
-    """Return both masks from the seed of a pair; only the first cancels in a sum."""
+    """Derive the two streams of a pairwise mask; only that of the submitted vector cancels."""
     sign = 1 if author < partner else -1
     return (sign, derive_secret(seed, _PAYLOAD)), (1, derive_secret(seed, _RESPONSE, author))
 

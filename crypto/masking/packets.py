@@ -70,7 +70,7 @@ def encrypt_packet(root: bytes, slot: int, author: str, body: bytes) -> bytes:
 
 
 def decrypt_packet(root: bytes, slot: int, author: str, ciphertext: bytes) -> bytes:
-    """Open a packet.
+    """Decrypt the packet of secret shares that an author sent to this holder.
 
     Raises:
         MaskingError: This author did not encrypt it for this slot and holder.

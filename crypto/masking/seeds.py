@@ -51,13 +51,13 @@ def slot_seeds(root: bytes, slot_count: int) -> Sequence[bytes]:
 
 @lru_cache(_PAIRS_MAX)
 def seed_commitment(root: bytes, slot_count: int) -> Digest:
-    """Return the commitment of both members of a pair, made before its first slot."""
+    """Return the Merkle root over a pair's seeds of all slots, which commits both to them."""
     return merkle_root([leaf_hash(seed) for seed in slot_seeds(root, slot_count)])
 
 
 @lru_cache(_PAIRS_MAX)
 def open_seed(root: bytes, slot: int, slot_count: int) -> SeedOpening:
-    """Return the seed of a slot in the form in which it is revealed."""
+    """Return a pair's seed for a slot, with the Merkle path to its commitment."""
     seeds = slot_seeds(root, slot_count)
     path = inclusion_proof([leaf_hash(seed) for seed in seeds], slot - 1)
     return SeedOpening(seeds[slot - 1], path)

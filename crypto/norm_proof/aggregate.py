@@ -86,7 +86,7 @@ def decode_payload(params: Params, data: bytes) -> Ints:
 
 
 def _sum_of_residues(params: Params, commitments: Sequence[bytes], around: Centre | None) -> Ints:
-    """Return the sum of the commitments, moved by the centre: int64[R, kappa, 256]."""
+    """Add up commitments, each shifted to its vector minus the centre: int64[R, kappa, 256]."""
     total = np.zeros((params.blocks, KAPPA, N), np.int64)
     for commitment in commitments:
         total = modulo(total + shift_commitments(decode_commitment(params, commitment), around))
@@ -94,7 +94,7 @@ def _sum_of_residues(params: Params, commitments: Sequence[bytes], around: Centr
 
 
 def _subtract_centres(total: Ints, around: Centre, members: int) -> Ints:
-    """Return a sum of payloads less the centre of each of its terms."""
+    """Subtract the public centre vector from a sum of payloads, once for each term."""
     # Larger entries could overflow in the subtraction.
     if largest(total) >= 2**62:
         raise ProofError("sum of payloads: expected shorter entries")

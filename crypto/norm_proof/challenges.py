@@ -35,7 +35,10 @@ _VALUES: Final = _COSINES[np.outer(np.arange(1, _PLACES + 1), 2 * np.arange(H) +
 
 
 def joint_challenges(label: str, seed: bytes, count: int, edition: Edition = LATEST) -> Ints:
-    """Draw R = ``count`` challenges, int64[R, 256], whose joint operator norm is at most eta_R."""
+    """Draw `count` challenges, int64[count, 256], within the bound on their joint operator norm.
+
+    The bound is eta_R for R = `count`: see `ETA_TENTHS`.
+    """
     # eta_R is given in tenths, so its square is compared with 100 times the squared norm.
     limit = (ETA_TENTHS[count] << _SCALE_BITS) ** 2
     attempt = 0
@@ -77,7 +80,7 @@ def _read_half(data: bytes) -> Ints:
 
 
 def _mirror(halves: Ints) -> Ints:
-    """Return the challenges int64[count, 256] that have these coefficients of their pairs."""
+    """Expand coefficients 1 to 127 to whole antisymmetric challenges, int64[count, 256]."""
     challenges = np.zeros((len(halves), N), np.int64)
     challenges[:, 1:H] = halves
     challenges[:, H + 1 :] = -halves[:, ::-1]

@@ -25,7 +25,8 @@ RANDOMNESS_SIZE: Final = 32
 """Secret bytes that a prover needs for each commitment and for each proof."""
 
 CENTRE_ENTRY_MAX: Final = 2**26
-"""The entries of a committed vector, a centre or a normal are below this in magnitude."""
+"""The exclusive bound on the magnitude of the entries of a committed vector, a `Centre`, or the
+normal vector of an inequality."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -44,7 +45,10 @@ class Opening:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Centre:
-    """A public vector v: the proof shows that g - v is short."""
+    """A public reference vector v, for proving that the committed vector g is close to it.
+
+    The proof then bounds the norm of g - v.
+    """
 
     params: Params
     """The parameters of the proofs that use this centre."""
@@ -85,7 +89,7 @@ def commit_payload(params: Params, payload: Ints) -> Opening:
 
 
 def centre(params: Params, values: Ints) -> Centre:
-    """Prepare a centre v, once for all proofs around it.
+    """Prepare a public vector v for proofs that bound the distance from it, once for all.
 
     Args:
         values: int64[d], below 2^26.
@@ -112,14 +116,14 @@ def check_centre(params: Params, around: Centre | None) -> None:
 
 
 def shift_commitments(residues: Ints, around: Centre | None) -> Ints:
-    """Turn commitments to g into commitments to g - v: int64[R, kappa, 256]."""
+    """Turn commitments to g into ones to g - v, for the centre v: int64[R, kappa, 256]."""
     if around is None:
         return residues
     return modulo(residues - around.image)
 
 
 def commit_blocks(matrices: Matrices, hats: Hat, payload: Ints, *, split: bool = False) -> Ints:
-    """Return A x_i: residues int64[R, kappa, 256].
+    """Commit to each block x_i with the public matrix: A x_i, residues int64[R, kappa, 256].
 
     Args:
         hats: complex[128, >= m + 16, R], transforms of the blocks, or [..., 2 R] by limbs.
@@ -158,7 +162,7 @@ def place(params: Params, values: Ints) -> Ints:
 
 
 def collect(params: Params, blocks: Ints) -> Ints:
-    """Return the values int64[d] that blocks int64[R, >= m, 256] hold."""
+    """Undo `place`: read the vector int64[d] from its blocks int64[R, >= m, 256]."""
     layers = []
     column = 0
     for layer, width in zip(params.layers, params.widths, strict=True):

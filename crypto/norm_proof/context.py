@@ -57,7 +57,7 @@ class Context:
 
 
 def context_bytes(context: Context) -> bytes:
-    """Return the one encoding of a context.
+    """Return the canonical encoding of a context.
 
     Raises:
         ProofError: A name cannot be encoded.

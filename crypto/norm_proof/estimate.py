@@ -94,7 +94,7 @@ def security(params: Params, members: int = 50) -> Security:
 
 
 def soundness_steps(params: Params) -> tuple[tuple[str, float], ...]:
-    """Return -log2 of the error of each step."""
+    """Return the soundness error of each step of the proof, as (step, -log2 of the error)."""
     places = N // 2 - 1
     challenges = math.log2(math.comb(places, PAIRS)) + PAIRS - _CHALLENGE_LOSS
     return (

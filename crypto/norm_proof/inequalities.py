@@ -35,7 +35,7 @@ NORMAL_NORM_MAX: Final = 2**22
 
 @dataclass(frozen=True, slots=True, eq=False)
 class HalfSpace:
-    """The vectors g with <v, g> + t >= 0."""
+    """A linear inequality <v, g> + t >= 0 that the committed vector g must satisfy."""
 
     params: Params
     """The parameters of the proofs about this half-space."""
@@ -102,14 +102,19 @@ def check_half_spaces(params: Params, within: Sequence[HalfSpace]) -> None:
 
 
 def slack_norms2(params: Params, number: int, margin: int) -> tuple[int, int, int]:
-    """Return |b|^2, |c|^2 and |e|^2 for the margin of a vector in the half-space of this number."""
+    """Split an inequality's left side into two digits, which are proven as sums of squares.
+
+    Returns |b|^2, |c|^2 and |e|^2 for the half-space of this number.
+    """
     base, high_max = params.digits[number]
     high, low = divmod(margin, base)
     return high, high_max - high, low
 
 
 def right_sides(params: Params, within: Sequence[HalfSpace]) -> list[int]:
-    """Return the right sides of the equations: 0, U and t for the b, c and e of each half-space.
+    """Return the constants of the equations that prove the inequalities, three for each.
+
+    They are 0, U and t, for the slack elements b, c and e.
 
     The element b has no equation of its own, hence the 0. Older editions have only t.
     """
@@ -120,7 +125,9 @@ def right_sides(params: Params, within: Sequence[HalfSpace]) -> list[int]:
 
 
 def weigh_high_digits(params: Params, mu: Ints) -> Ints:
-    """Return the random weights mu of the equations, int64[3, L], with that of each b replaced.
+    """Adjust the equations' random weights mu, int64[3, L], for the inequalities' high digits.
+
+    The weight of each slack element b is replaced.
 
     |b|^2 occurs once in the equation of c and K times in that of e. In the weighted sum of all
     equations, its weight must therefore be mu_c + K mu_e.
@@ -135,7 +142,9 @@ def weigh_high_digits(params: Params, mu: Ints) -> Ints:
 
 
 def linear_terms(params: Params, within: Sequence[HalfSpace], hats: Hat) -> Ints:
-    """Return sigma(v_i)^T x_j, int64[equations, R, count, 256]; zero for the norm equations.
+    """Multiply vectors by the inequalities' normals: int64[equations, R, count, 256].
+
+    The products are sigma(v_i)^T x_j, and are zero for the norm equations.
 
     Args:
         within: The half-spaces, whose normals are the v.
@@ -149,6 +158,6 @@ def linear_terms(params: Params, within: Sequence[HalfSpace], hats: Hat) -> Ints
 
 
 def split_linear_terms(params: Params, within: Sequence[HalfSpace], split: Hat) -> Ints:
-    """Return `linear_terms` of one vector given by limbs: residues int64[equations, R, 256]."""
+    """Return `linear_terms` of a vector split into digits: residues int64[equations, R, 256]."""
     parts = linear_terms(params, within, split)
     return fold((parts[:, :, 0], parts[:, :, 1]), Z_LIMB_BITS)

@@ -1,4 +1,6 @@
-"""The public matrices A, S, A_0 and B', and products with them, in the transform domain.
+"""The public matrices of the norm proof's commitments, and fast products with them.
+
+The matrices A, S, A_0 and B' are kept in the transform domain.
 
 The *transform domain* is the Fourier transform of `ring`, in which polynomials are multiplied value
 by value. `witness` explains the *slack*, and `prover` the *garbage terms*.
@@ -49,15 +51,17 @@ class Matrices:
     params: Params
     """The parameters that the matrices belong to."""
     digest: Digest
-    """pp: the digest of seed and parameters."""
+    """The digest of the seed and the parameters; pp in the specification."""
     a: Hat = field(repr=False)
-    """A without its identity: kappa rows, m + lambda columns."""
+    """A, which commits to the blocks, without its identity part: kappa rows, m + lambda columns."""
     s: Hat = field(repr=False)
-    """S without its identity: kappa rows, slack and lambda columns."""
+    """S, which commits to the slack, without its identity part: kappa rows, and columns for the
+    slack and lambda more."""
     a_0: Hat = field(repr=False)
-    """A_0 without its identity: kappa_0 rows, columns for s_e and s'."""
+    """A_0, the binding part of the commitment to the garbage terms, without its identity part:
+    kappa_0 rows, columns for s_e and s'."""
     b: Hat = field(repr=False)
-    """B': a row for each garbage term, lambda_0 columns."""
+    """B', which hides the garbage terms: a row for each term, lambda_0 columns."""
 
 
 @lru_cache(CACHED_MAX)
@@ -112,7 +116,7 @@ def split_vectors(entries: Ints) -> Hat:
 
 
 def _parts(entries: Ints) -> Iterator[slice]:
-    """Yield columns that are transformed together: this many elements stay in the cache."""
+    """Yield slices of columns to transform together, each small enough for the CPU cache."""
     width = max(1, _BATCH_SIZE // len(entries))
     for start in range(0, entries.shape[1], width):
         yield slice(start, start + width)

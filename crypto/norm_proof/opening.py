@@ -1,4 +1,6 @@
-"""The linear maps that openings are checked with: A and S for the blocks, A_0 and B' for garbage.
+"""Applies the commitment matrices to vectors, as prover and verifier do to check openings.
+
+A and S serve the blocks and the slack, and A_0 and B' the garbage terms.
 
 Prover and verifier apply the same maps, one to masks and the other to responses. *Garbage* is
 the masks and coefficients that the prover commits to during a proof. Each matrix has an identity
@@ -16,7 +18,9 @@ from .ring import Hat
 
 
 def open_blocks(matrices: Matrices, hats: Hat, vector: Ints) -> Ints:
-    """Return (A v | S v_a): residues int64[2 * kappa, 256], for a vector int64[columns, 256].
+    """Apply the commitment matrices of the values and of the slack to a vector v.
+
+    The result is (A v | S v_a), residues int64[2 * kappa, 256], for v of int64[columns, 256].
 
     Args:
         hats: complex[128, columns, 2], the vector by limbs.
@@ -34,7 +38,7 @@ def open_blocks(matrices: Matrices, hats: Hat, vector: Ints) -> Ints:
 
 
 def open_slack(matrices: Matrices, hats: Hat, vector: Ints, *, split: bool) -> Ints:
-    """Return S v_a, residues int64[kappa, 256]: v_a is a vector's slack with its randomness."""
+    """Apply the commitment matrix S to a vector's slack and its randomness: int64[kappa, 256]."""
     start = matrices.params.payload
     stop = start + matrices.s.shape[2]
     product = apply(matrices.s, np.ascontiguousarray(hats[:, start:stop]), split=split)[:, 0]
@@ -42,7 +46,9 @@ def open_slack(matrices: Matrices, hats: Hat, vector: Ints, *, split: bool) -> I
 
 
 def open_garbage(matrices: Matrices, hats: Hat, s: Ints, *, split: bool) -> tuple[Ints, Ints]:
-    """Return s_0 + A_0 (s_e | s') and s_e + B' s': residues int64[kappa_0 and rows, 256].
+    """Apply the matrices of the commitment to the garbage terms to its randomness `s`.
+
+    Returns s_0 + A_0 (s_e | s') and s_e + B' s': residues int64[kappa_0 and rows, 256].
 
     Args:
         hats: complex[128, m_s, 1 or 2], the vector, by limbs if ``split``.

@@ -56,9 +56,11 @@ ETA_TENTHS: Final = {
 SIGMA_R: Final = Fraction(9, 2)
 """Standard deviation of the randomness of commitments."""
 GAMMA_1: Final = LATEST.gamma_1
-"""The deviation sigma_1 of the mask y, as a multiple of the largest shift of z."""
+"""The standard deviation sigma_1 of the mask y, as a multiple of the largest secret term that y
+hides in the response z."""
 GAMMA_S: Final = LATEST.gamma_s
-"""The deviation sigma_s of the mask y_s, as a multiple of the largest shift of z_s."""
+"""The standard deviation sigma_s of the mask y_s, as a multiple of the largest secret term that y_s
+hides in the response z_s."""
 STRETCH_MAX: Final = 337
 """A prover starts again if the projections' squared norm exceeds `witness2` times this."""
 STRETCH_MIN: Final = 26
@@ -148,7 +150,10 @@ class Params:
 
     @property
     def _linear_reach(self) -> int:
-        """What inequalities add to barp^2 in an equation: |<v, g>| + t, and K |b|^2."""
+        """The most that inequalities add to the size of an equation, which must stay below q.
+
+        These terms are |<v, g>| + t and K |b|^2, and come on top of barp^2.
+        """
         if self.edition.splits_margins:
             return 2 * sum(self.margins)
         return sum(self.margins)
@@ -167,7 +172,7 @@ class Params:
 
     @cached_property
     def equations(self) -> int:
-        """L: ring elements of slack, each with a weighted sum of squares of its own.
+        """L: the number of sum-of-squares equations, each with one ring element of slack.
 
         One for each layer, one for the randomness, then three for each inequality. Older editions
         have none for the randomness, and one for an inequality.
@@ -176,12 +181,12 @@ class Params:
 
     @cached_property
     def margin_terms(self) -> int:
-        """Ring elements of slack of one inequality; the last has its linear part."""
+        """The number of slack elements per inequality; the last equation has the linear term."""
         return 3 if self.edition.splits_margins else 1
 
     @cached_property
     def digits(self) -> tuple[tuple[int, int], ...]:
-        """(K, U) of each inequality: its margin has a high digit up to U, in base K."""
+        """For each inequality, the base K of its left side, and the largest high digit U."""
         bases = (math.isqrt(margin) + 1 for margin in self.margins)
         return tuple(
             (base, margin // base) for base, margin in zip(bases, self.margins, strict=True)
@@ -210,7 +215,7 @@ class Params:
 
     @cached_property
     def payload(self) -> int:
-        """Ring elements of values and randomness in a block: the encrypted part."""
+        """The number of ring elements in a block's values and randomness, which get encrypted."""
         return self.width + RANDOM
 
     @cached_property
@@ -220,12 +225,12 @@ class Params:
 
     @cached_property
     def rows_1(self) -> int:
-        """Garbage terms of step 1: y3_1..y3_R, m_1..m_3."""
+        """The number of masks that the prover commits to in step 1: y3_1..y3_R, m_1..m_3."""
         return self.blocks + REPETITIONS
 
     @cached_property
     def rows_2(self) -> int:
-        """Garbage terms of step 3: D_i, E_ij, E_0i, E_00."""
+        """The number of cross terms that the prover commits to in step 3: D_i, E_ij, E_0i, E_00."""
         return (self.blocks + 1) * (self.blocks + 2) // 2
 
     @cached_property
@@ -235,7 +240,10 @@ class Params:
 
     @cached_property
     def hiding_columns(self) -> int:
-        """m_s: ring elements of s = (s_0 | s_e | s')."""
+        """m_s: the length of the garbage commitment's randomness s, in ring elements.
+
+        Its parts are s = (s_0 | s_e | s').
+        """
         return KAPPA_0 + self.rows + LAMBDA_0
 
     # Norms; a name that ends in 2 is that of a square.
@@ -247,7 +255,10 @@ class Params:
 
     @cached_property
     def block_randomness2(self) -> int:
-        """The share of B_r^2 of the R blocks; the commitment to the slack has the rest."""
+        """The bound on the squared norm of the blocks' randomness: their share of B_r^2.
+
+        The commitment to the slack has the rest.
+        """
         return math.floor(self.randomness2 * self.blocks / (self.blocks + 1))
 
     @cached_property
@@ -261,12 +272,12 @@ class Params:
 
     @cached_property
     def sigma_1_2(self) -> Fraction:
-        """sigma_1^2, of the mask y."""
+        """sigma_1^2: the variance of the mask y, which hides the witness in the response z."""
         return (self.edition.gamma_1 * Fraction(ETA_TENTHS[self.blocks], 10)) ** 2 * self.witness2
 
     @cached_property
     def gamma_3(self) -> int:
-        """The deviation sigma_3 of the masks y3_i, as a multiple of the largest shift of z_3.
+        """The width sigma_3 of the projections' masks, relative to the largest secret they hide.
 
         A larger value makes fewer proofs start again, but raises barp. This is the largest with
         which no equation wraps modulo q. If there is none, `_exclude_wrapping` raises an error.
@@ -278,7 +289,7 @@ class Params:
 
     @cached_property
     def sigma_3_2(self) -> Fraction:
-        """sigma_3^2, of the masks y3_i."""
+        """sigma_3^2: the variance of the masks y3_i, which hide the random projections."""
         return self._sigma_3_2(self.gamma_3)
 
     def _sigma_3_2(self, gamma: int) -> Fraction:
@@ -286,12 +297,12 @@ class Params:
 
     @cached_property
     def hiding2(self) -> Fraction:
-        """The greatest squared norm of s; an entry has variance 1."""
+        """The largest squared norm of the garbage commitment's randomness s, of variance 1."""
         return Fraction(106, 100) ** 2 * (self.hiding_columns * N)
 
     @cached_property
     def sigma_s2(self) -> Fraction:
-        """sigma_s^2, of the mask y_s."""
+        """sigma_s^2: the variance of the mask y_s, which hides the garbage's randomness s."""
         return (self.edition.gamma_s * ETA) ** 2 * self.hiding2
 
     @cached_property
@@ -328,7 +339,10 @@ class Params:
 
     @cached_property
     def shortness2(self) -> Fraction:
-        """barp^2 = 4 beta_3^2 / 26: the squared norm that the projections prove of every block."""
+        """The loose bound on each block's squared norm that the random projections prove.
+
+        This is barp^2 = 4 beta_3^2 / 26.
+        """
         return self._shortness2(self.gamma_3)
 
     def _shortness2(self, gamma: int) -> Fraction:

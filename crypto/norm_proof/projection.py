@@ -35,7 +35,8 @@ seen to take 60 ms with them.
 
 RHO_LIMBS: Final = 4
 RHO_LIMB_BITS: Final = 14
-"""Limbs of rho: so small that sums of 256 are exact in single precision."""
+"""The bits of each digit (limb) of the weights rho; few enough that sums of 256 products are exact
+in float32."""
 
 Rows: TypeAlias = NDArray[np.float32]
 """Columns of R', transposed: float32[256 * elements, 256]."""
@@ -43,7 +44,7 @@ Rows: TypeAlias = NDArray[np.float32]
 
 @dataclass(frozen=True, slots=True)
 class Chunk:
-    """A run of columns of R', as random bits."""
+    """Consecutive columns of the random projection matrix R', as random bits."""
 
     start: int
     """The first ring element of a block that it belongs to."""
@@ -54,7 +55,7 @@ class Chunk:
 
 
 def projection_chunks(params: Params, seed: bytes) -> Iterator[Chunk]:
-    """Yield the chunks of R' that follow from its seed, tau_1."""
+    """Expand the seed tau_1 to the random projection matrix R', chunk by chunk."""
     for start in range(0, params.columns, CHUNK):
         count = min(CHUNK, params.columns - start)
         size = count * N * PROJECTIONS // 4  # two bits for each entry
@@ -70,7 +71,7 @@ def chunk_rows(chunk: Chunk) -> Rows:
 
 
 def project(chunks: Sequence[Chunk], blocks: Ints) -> Ints:
-    """Return R' x_i for all blocks: int64[R, 256], for blocks int64[R, columns, 256].
+    """Project each block x_i to R' x_i: int64[R, 256], for blocks int64[R, columns, 256].
 
     Exact where sums of 2048 entries stay below 2^24, as those of an honest witness do.
     """
@@ -84,7 +85,7 @@ def project(chunks: Sequence[Chunk], blocks: Ints) -> Ints:
 
 
 def rho_limbs(rho: Ints) -> Rows:
-    """Return the limbs of rho_k, residues int64[3, 256], as float32[12, 256]."""
+    """Split the projections' weights rho_k, int64[3, 256], into digits: float32[12, 256]."""
     return np.ascontiguousarray(
         balanced_limbs(centre(rho), RHO_LIMBS, RHO_LIMB_BITS)
         .reshape(-1, PROJECTIONS)
@@ -93,7 +94,10 @@ def rho_limbs(rho: Ints) -> Rows:
 
 
 def forms(limbs: Rows, chunk: Chunk) -> Hat:
-    """Return phi_k = sigma(R'^T rho_k) for a chunk: complex[128, 12, count], by limbs of rho."""
+    """Combine the projection rows of a chunk, weighted by rho_k, into one linear form each.
+
+    The forms are phi_k = sigma(R'^T rho_k): complex[128, 12, count], by limbs of rho.
+    """
     strips = chunk_rows(chunk).reshape(-1, STRIP, PROJECTIONS)
     products = np.matmul(limbs, strips.transpose(0, 2, 1))  # below 2^13 * 256 = 2^21: exact
     hats = transform(products.transpose(1, 0, 2).reshape(len(limbs), chunk.count, N))
@@ -101,7 +105,7 @@ def forms(limbs: Rows, chunk: Chunk) -> Hat:
 
 
 def all_forms(chunks: Sequence[Chunk], rho: Ints) -> Hat:
-    """Return phi_k for the columns of consecutive chunks: complex[128, 12, columns]."""
+    """Compute the linear `forms` phi_k of consecutive chunks: complex[128, 12, columns]."""
     limbs = rho_limbs(rho)
     phi = np.empty((H, len(limbs), sum(chunk.count for chunk in chunks)), np.complex128)
     for chunk in chunks:
@@ -111,6 +115,9 @@ def all_forms(chunks: Sequence[Chunk], rho: Ints) -> Hat:
 
 
 def inner_products(phi: Hat, hats: Hat, *, split: bool) -> Ints:
-    """Return <phi_k, v>, residues int64[3, count, 256], for v complex[128, columns, count]."""
+    """Apply the linear forms phi_k to vectors v, given as complex[128, columns, count].
+
+    Returns <phi_k, v>, residues int64[3, count, 256].
+    """
     products = matrix_product(phi, hats)
     return join_limbs(products, split=split, limb_count=RHO_LIMBS, limb_bits=RHO_LIMB_BITS)

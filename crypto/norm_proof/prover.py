@@ -139,7 +139,7 @@ class Garbage:
 
 
 def hide(matrices: Matrices, stream: Stream) -> Garbage:
-    """Draw the randomness of the commitment to the garbage."""
+    """Draw the randomness that hides the prover's auxiliary (*garbage*) terms, and commit to it."""
     params = matrices.params
     for _ in range(ATTEMPTS_MAX):
         s = binomial(stream, (params.hiding_columns, N))
@@ -150,7 +150,7 @@ def hide(matrices: Matrices, stream: Stream) -> Garbage:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Projected:
-    """Step 1: masked projections."""
+    """The result of the prover's step 1: masked random projections of the witness."""
 
     chunks: tuple[Chunk, ...] = field(repr=False)
     """R': the matrix of the projections."""
@@ -169,7 +169,7 @@ class Projected:
 def project_masked(
     matrices: Matrices, witness: Witness, garbage: Garbage, h1: Digest, stream: Stream
 ) -> Projected:
-    """Step 1: show z_3 = y3 + R' x."""
+    """Step 1: project the witness at random and mask the result, z_3 = y3 + R' x."""
     params = matrices.params
     stretched = math.floor(STRETCH_MAX * params.witness2)
     for _ in range(ATTEMPTS_MAX):
@@ -192,14 +192,15 @@ def project_masked(
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Combined:
-    """Step 2: the equations, combined into polynomials h_k whose constant coefficients are zero."""
+    """The result of step 2: all equations, combined into polynomials h_k with constant term 0."""
 
     weights: Weights
     """rho, theta and mu: the random weights of the equations."""
     mixture: Mixture
     """nu: the challenges that merge the three repetitions."""
     phi: Hat = field(repr=False)
-    """phi_k, complex[128, 12, columns] by limbs of rho."""
+    """The linear forms phi_k of the weighted projections, complex[128, 12, columns], by limbs of
+    rho."""
     h: Ints = field(repr=False)
     """h_k, residues int64[3, 256]."""
     terms: Ints = field(repr=False)
@@ -209,7 +210,10 @@ class Combined:
 
 
 def combine(matrices: Matrices, witness: Witness, projected: Projected) -> Combined:
-    """Step 2: show h_k, then compute the garbage that does not depend on y."""
+    """Step 2: combine all equations with random weights into the masked polynomials h_k.
+
+    This also computes the garbage terms that do not depend on the mask y.
+    """
     params = matrices.params
 
     # Evaluate all equations on the witness, and add them up with random weights.
@@ -239,7 +243,7 @@ def combine(matrices: Matrices, witness: Witness, projected: Projected) -> Combi
 
 
 def _masked_sums(weights: Weights, projected: Projected, inner: Ints, diagonal: Ints) -> Ints:
-    """Return h_k before the constants: residues int64[3, 256]."""
+    """Evaluate the weighted equations without their constants, and mask them: int64[3, 256]."""
     squared = sum_residues(diagonal, 1)
     norms = sum_residues(multiply(weights.mu[:, :, None], squared[None]), 1)
     mixed = sum_residues(multiply(weights.theta[:, :, None], modulo(projected.y_3)[None]), 1)
@@ -249,13 +253,13 @@ def _masked_sums(weights: Weights, projected: Projected, inner: Ints, diagonal: 
 
 
 def _weighted_sum(theta: Ints, parts: Ints) -> Ints:
-    """Return theta_ki parts_ki, summed over k: residues int64[..., 256]."""
+    """Sum `parts` over the three repetitions k, weighted by theta_ki: residues int64[..., 256]."""
     return sum_residues(multiply(theta[:, :, None], parts), 0)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Opened:
-    """Step 3: the amortised opening."""
+    """The result of the prover's step 3: one response z that opens all blocks at once."""
 
     challenges: Ints = field(repr=False)
     """The challenges c_1..c_R, int64[R, 256]."""
@@ -277,7 +281,7 @@ def open_masked(
     stream: Stream,
     encrypt_mask: EncryptMask | None,
 ) -> Opened:
-    """Step 3: show z = y + sum_i c_i x_i."""
+    """Step 3: open all blocks x_i at once with the masked response z = y + sum_i c_i x_i."""
     params = matrices.params
     for _ in range(ATTEMPTS_MAX):
         y = gaussian(stream, (params.columns, N), math.sqrt(params.sigma_1_2))
@@ -300,7 +304,7 @@ def open_masked(
 
 
 def mask_terms(matrices: Matrices, witness: Witness, combined: Combined, hats: Hat) -> Ints:
-    """Return the garbage that depends on y: E_0i and E_00, residues int64[R + 1, 256]."""
+    """Compute the cross terms with the mask y, E_0i and E_00: residues int64[R + 1, 256]."""
     params = matrices.params
     mixture = combined.mixture
     inner = inner_products(combined.phi, hats, split=True)[:, 0]  # <phi_k, y>
@@ -315,7 +319,7 @@ def mask_terms(matrices: Matrices, witness: Witness, combined: Combined, hats: H
 
 
 def apply_challenges(challenges: Ints, witness: Witness) -> Ints:
-    """Return sum_i c_i x_i, int64[columns, 256]."""
+    """Combine the witness's blocks with the challenges: sum_i c_i x_i, int64[columns, 256]."""
     hats = transform(challenges).T
     return inverse(np.matmul(witness.hats, hats[:, :, None])[:, :, 0].T)
 
@@ -323,7 +327,9 @@ def apply_challenges(challenges: Ints, witness: Witness) -> Ints:
 def relate(
     matrices: Matrices, garbage: Garbage, combined: Combined, opened: Opened, stream: Stream
 ) -> tuple[Ints, Digest]:
-    """Step 4: show z_s = y_s + c_0 s, under which the garbage satisfies both relations.
+    """Step 4: prove that the committed garbage terms satisfy both linear relations.
+
+    The response is z_s = y_s + c_0 s.
 
     Returns:
         z_s, int64[m_s, 256], and tau_5.

@@ -50,19 +50,20 @@ _ONE: Final = np.eye(1, N, dtype=np.int64)
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Weights:
-    """The coefficients of step 2, drawn after z_3: residues."""
+    """The random weights, modulo q, that combine all equations in step 2; drawn after z_3."""
 
     rho: Ints = field(repr=False)
-    """rho_k: int64[3, 256], of the projections of one block."""
+    """rho_k: the weights of a block's 256 projections, int64[3, 256]."""
     theta: Ints = field(repr=False)
-    """theta_k: int64[3, R], of the blocks."""
+    """theta_k: the weights of the blocks, int64[3, R]."""
     mu: Ints = field(repr=False)
-    """mu_k: int64[3, L], of the squares of the layers, the randomness and the inequalities."""
+    """mu_k: the weights of the equations for the layers, the randomness and the inequalities,
+    int64[3, L]."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Mixture:
-    """The coefficients of step 3, drawn after h."""
+    """The challenges that merge the three repetitions of the combined equation; drawn after h."""
 
     nu: Ints = field(repr=False)
     """nu_k: small, int64[3, 256]; the first is 1."""
@@ -87,7 +88,9 @@ def draw_mixture(weights: Weights, tau_3: Digest, edition: Edition = LATEST) -> 
 
 
 def squares(params: Params, left: Hat, right: Hat) -> Ints:
-    """Return sigma(a)^T b over the columns and the slack of each equation: int64[L, a, b, 256].
+    """Multiply vectors so that constant coefficients are their inner products, by equation.
+
+    Returns sigma(a)^T b over the columns and the slack of each equation: int64[L, a, b, 256].
 
     Args:
         left: complex[128, columns, a].
@@ -104,14 +107,20 @@ def squares(params: Params, left: Hat, right: Hat) -> Ints:
 
 
 def split_squares(params: Params, split: Hat) -> Ints:
-    """Return sigma(v)^T v for one vector, complex[128, columns, 2] by limbs: int64[L, 256]."""
+    """Return the `squares` of one vector that is split into two digits: int64[L, 256].
+
+    `split` is complex[128, columns, 2], and the result is sigma(v)^T v.
+    """
     parts = squares(params, split, split)
     middle = parts[:, 0, 1] + parts[:, 1, 0]
     return fold((parts[:, 0, 0], middle, parts[:, 1, 1]), Z_LIMB_BITS)
 
 
 def weighted_norms(mixture: Mixture, parts: Ints) -> Ints:
-    """Return sum_l M_l parts_l: residues int64[..., 256], for int64[L, ..., 256]."""
+    """Sum `parts` over the equations, with their merged weights M_l: residues int64[..., 256].
+
+    `parts` is int64[L, ..., 256].
+    """
     norms = mixture.norms.reshape(len(mixture.norms), *(1,) * (parts.ndim - 2), N)
     return inner_product(norms, parts)
 
@@ -119,7 +128,10 @@ def weighted_norms(mixture: Mixture, parts: Ints) -> Ints:
 def constants(
     params: Params, weights: Weights, z_3: Ints, within: Sequence[HalfSpace] = ()
 ) -> Ints:
-    """Return sum_l mu_kl B_l^2 + sum_i theta_ki <rho_k, z3_i>: residues int64[3]."""
+    """Return the public constant of each combined equation, from the bounds and z_3.
+
+    That is sum_l mu_kl B_l^2 + sum_i theta_ki <rho_k, z3_i>: residues int64[3].
+    """
     bounds2 = np.array([*params.norm_bounds2, *right_sides(params, within)], np.int64)
     inner = sum_residues(multiply(weights.rho[:, None], modulo(z_3)[None]), 2)
     bound_terms = sum_residues(multiply(weights.mu, bounds2[None]), 1)
@@ -134,7 +146,10 @@ def target(
     z_3: Ints,
     within: Sequence[HalfSpace] = (),
 ) -> Ints:
-    """Return v1, the value that f1 must have: sum_k nu_k (h_k + `constants`), int64[256]."""
+    """Return the value v1 that the garbage terms must give in the first linear relation, f1.
+
+    That is sum_k nu_k (h_k + `constants`), int64[256].
+    """
     h_plus_constants = h.copy()
     h_plus_constants[:, 0] = modulo(
         h_plus_constants[:, 0] + constants(params, weights, z_3, within)
@@ -144,7 +159,10 @@ def target(
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Forms:
-    """The coefficients of the two linear relations between the garbage terms, V3."""
+    """The coefficients of the linear relations f1 and f2 between the committed garbage terms.
+
+    The verifier checks them in its step V3.
+    """
 
     mixture: Mixture
     """nu_k are the coefficients of m_k in f1."""

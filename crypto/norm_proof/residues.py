@@ -67,7 +67,7 @@ def fold(limbs: Sequence[Ints] | Ints, bits: int, modulus: int = Q) -> Ints:
 
 @cache
 def _list_powers(count: int, bits: int, modulus: int) -> tuple[Ints, NDArray[np.float64]]:
-    """Return the residues of 2^(bits * l) that are nearest to zero, and their shares of q."""
+    """Return the powers 2^(bits * l) as centred residues, and each divided by the modulus."""
     powers = centre(np.array([pow(2, bits * place, modulus) for place in range(count)]), modulus)
     return powers, powers / modulus
 

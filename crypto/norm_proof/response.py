@@ -1,4 +1,4 @@
-"""The challenges of a proof's response z = y + sum_i c_i x_i.
+"""Recovers from a proof the challenges c_i of its response z = y + sum_i c_i x_i.
 
 A dispute about a masked sum takes the same combination of an author's masks, and compares it with
 z. That reveals nothing, because z is public already.

@@ -152,5 +152,5 @@ def small_inner_product(a: Ints, b: Ints) -> Ints:
 
 
 def sigma(a: Ints) -> Ints:
-    """Apply sigma: coefficient i goes to place 256 - i with its sign changed, and 0 stays."""
+    """Apply the automorphism X -> 1/X: coefficient i > 0 moves to 256 - i, and is negated."""
     return np.concatenate([a[..., :1], -a[..., :0:-1]], axis=-1)

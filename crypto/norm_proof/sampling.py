@@ -109,7 +109,7 @@ def four_squares(stream: Stream, total: int) -> tuple[int, int, int, int]:
 
 
 def accept_response(stream: Stream, z: Ints, shift: Ints, sigma2: float, gamma: float) -> bool:
-    """Decide whether a response may be published; it then reveals nothing about its shift.
+    """Rejection sampling: whether to publish a response, so that it reveals no secret.
 
     Args:
         stream: The source of randomness.

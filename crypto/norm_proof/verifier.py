@@ -191,7 +191,10 @@ def check_norms(params: Params, proof: Proof) -> None:
 def masked_opening(
     matrices: Matrices, commitment: Ints, proof: Proof, challenges: Ints, hats: Hat
 ) -> Ints:
-    """V1: return w = (A z - sum_i c_i t_i | S z_a - c_R t_a), residues int64[2 * kappa, 256]."""
+    """Recompute the commitment w to the prover's mask from the response z (step V1).
+
+    w = (A z - sum_i c_i t_i | S z_a - c_R t_a), residues int64[2 * kappa, 256].
+    """
     w = open_blocks(matrices, hats, proof.z)
     w[:KAPPA] -= small_inner_product(challenges[:, None], commitment)
     w[KAPPA:] -= small_product(challenges[-1], proof.t_a)
@@ -199,7 +202,10 @@ def masked_opening(
 
 
 def masked_projections(params: Params, tau_1: Digest, weights: Weights, hats: Hat) -> Ints:
-    """Return <phi_k, z>, residues int64[3, 256], expanding R' as it goes."""
+    """Apply the weighted projections to the response: <phi_k, z>, residues int64[3, 256].
+
+    The matrix R' is expanded from its seed piece by piece.
+    """
     total = np.zeros((REPETITIONS, N), np.int64)
     chunks = projection_chunks(params, tau_1)
     while run := list(islice(chunks, _CHUNKS_TOGETHER)):
@@ -218,7 +224,9 @@ def opened_square(
     hats: Hat,
     within: Sequence[HalfSpace] = (),
 ) -> Ints:
-    """V2: return v2 = M sigma(z)^T z + sum_i c_i sum_k theta_ki nu_k <phi_k, z>.
+    """Evaluate the combined quadratic equation on the response z (step V2).
+
+    The result is v2 = M sigma(z)^T z + sum_i c_i sum_k theta_ki nu_k <phi_k, z>.
 
     Each inequality subtracts sum_i c_i M sigma(v_i)^T z.
     """

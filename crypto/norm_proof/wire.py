@@ -41,9 +41,9 @@ class Proof:
     mask_digest: bytes
     """mh: digest of the encrypted mask Enc(y), or zeros."""
     tau_4: bytes
-    """tau_4, from which c_1..c_R follow."""
+    """The Fiat-Shamir seed of the challenges c_1..c_R."""
     tau_5: bytes
-    """tau_5, from which c_0 follows."""
+    """The Fiat-Shamir seed of the challenge c_0."""
     t_a: Ints = field(repr=False)
     """t_a: commitment to the slack, residues int64[kappa, 256]."""
     t_0: Ints = field(repr=False)
@@ -51,7 +51,8 @@ class Proof:
     t_b1: Ints = field(repr=False)
     """t_B1: the garbage of step 1, residues int64[R + 3, 256]."""
     h: Ints = field(repr=False)
-    """h_k: residues int64[3, 256], constant coefficients zero."""
+    """h_k: the masked combinations of all equations, residues int64[3, 256], with constant
+    coefficients zero."""
     t_b2: Ints = field(repr=False)
     """t_B2: the garbage of step 3, residues int64[(R + 1)(R + 2)/2, 256]."""
     z_3: Ints = field(repr=False)
@@ -63,7 +64,7 @@ class Proof:
 
 
 def responses(params: Params) -> tuple[Response, Response, Response]:
-    """Return the codes of z_3, z and z_s."""
+    """Return the Golomb-Rice code parameters of a proof's three responses z_3, z and z_s."""
     z3_max = math.isqrt(params.z3_norm2_max)
     return (
         Response(
@@ -93,7 +94,9 @@ def proof_size_max(params: Params) -> int:
 
 
 def count_padding(params: Params, file: bytes) -> int:
-    """Return the bytes that fill the proof within a file up to `proof_size_max`; 0 if it has none.
+    """Count the bytes by which the proof in a file is shorter than `proof_size_max`.
+
+    The result is 0 if the file contains no proof.
 
     Only the lengths of the responses are read, so the proof need not be valid.
     """

@@ -1,4 +1,4 @@
-"""The witness of a proof: an opening, moved by the centre, with slack that makes the norm exact.
+"""Builds the prover's secret input, with slack values that turn norm bounds into equations.
 
 The *witness* is the prover's secret. An *opening* is a committed vector with its randomness, and
 the *centre* is a public vector that is subtracted from it. The *slack* is the four integers whose
@@ -93,7 +93,7 @@ def fill(
     stream: Stream,
     within: Sequence[HalfSpace] = (),
 ) -> Witness:
-    """Return the witness with this slack, whether or not the norms come out right.
+    """Assemble a witness from a payload and given slack values, without checking the norms.
 
     Args:
         payload: int64[R, m + 16, 256].

@@ -1,4 +1,4 @@
-"""The proof of content: ciphertexts hold the opening x of a commitment.
+"""The proof of content: shows that ciphertexts encrypt the opening x of a commitment.
 
 One response z_x = y_x + sum c_i x_i opens the commitments of all blocks, as in the norm proof. With
 a second one for the randomness, it also opens the same combination of their ciphertexts.
@@ -31,7 +31,7 @@ from .wire import content_size, decode_proof, draw_masks, encode_proof
 
 
 def prove_content(statement: Statement, randomness: Ints, opening: Opening) -> bytes:
-    """Prove that ciphertexts hold an opening, given the randomness of their `Encryption`.
+    """Prove that ciphertexts encrypt a commitment's opening, given their encryption randomness.
 
     Raises:
         HomomorphicError: The opening is too long for the masks, or the randomness far too long.
@@ -101,7 +101,7 @@ def check_content(statement: Statement, params: Params, commitment: bytes, proof
 
 
 def derive_seed(subject: bytes, mask_commitment: Ints, images: Ints) -> bytes:
-    """Return the seed of the challenges, from A y_x and the encryption of y_x."""
+    """Return the Fiat-Shamir seed, from the commitment to the mask y_x and its encryption."""
     return hash_parts("content", subject, mask_commitment, hash_arrays(high_digits(images, 1)))
 
 
@@ -115,7 +115,7 @@ def _hash_subject(statement: Statement, params: Params, commitment: bytes) -> by
 
 
 def _commit_block(params: Params, block: Ints) -> Ints:
-    """Return A times a block: residues int64[kappa, 256]."""
+    """Commit to one block with the norm proof's matrix A: residues int64[kappa, 256]."""
     residues: Ints = commit_payload(params, block[None]).residues[0]
     return residues
 

@@ -1,4 +1,6 @@
-"""The high digits that a proof hashes, and the rejection that keeps its responses independent.
+"""Rounding and rejection sampling for the proofs about ciphertexts, as in ML-DSA.
+
+A proof hashes only high digits, and rejects responses that would depend on the secret.
 
 An *image* is a pair (w_0, w_1) modulo q. The prover's image is that of its mask. The verifier's
 differs from it by the errors of the ciphertexts, which change only the low digits.
@@ -14,7 +16,9 @@ from ..parameters import ERROR_VARIANCE, TERNARY_VARIANCE, WIDTH, primes, reject
 
 
 def high_digits(images: Ints, factor: int) -> Iterator[Ints]:
-    """Yield residues that fix `factor` w_0 up to q_0 q_1, and w_1 up to W.
+    """Yield the high digits of ciphertext-shaped pairs (w_0, w_1), which a proof hashes.
+
+    They determine `factor` w_0 up to q_0 q_1, and w_1 up to W.
 
     Args:
         images: Residues in (-q, q), int64[count, 2, 3, 8192].
@@ -28,7 +32,7 @@ def high_digits(images: Ints, factor: int) -> Iterator[Ints]:
 
 
 def respond(masks: Ints, images: Ints, shifts: Ints, weight: int) -> Ints | None:
-    """Return z = y + sum c_j u_j; None if the prover has to try other masks.
+    """Return the response z = y + sum c_j u_j; None if rejection sampling refuses the masks.
 
     Args:
         masks: y, int64[count, 8192], uniform in [-W/2, W/2).

@@ -1,4 +1,6 @@
-"""The proof of knowledge: twice each ciphertext is well formed, and its author can open it.
+"""A zero-knowledge proof that ciphertexts are well formed, up to a factor of two.
+
+This *proof of knowledge* shows that the encrypting party can open twice each ciphertext.
 
 The challenges are monomials, because 2 / (X^i - X^k) is short. That leaves the factor 2, so
 `threshold` decrypts twice a sum. There are only 2^14 monomials, so the proof has ten rows. One row
@@ -70,7 +72,10 @@ def check_knowledge(statement: Statement, proof: bytes) -> None:
 
 
 def derive_seed(statement: Statement, images: Ints) -> bytes:
-    """Return the seed of the challenges. Multiplying by t removes any plaintext from the images."""
+    """Return the Fiat-Shamir seed of the challenges, from the encrypted masks (`images`).
+
+    Multiplying by the plaintext modulus t removes any plaintext from the images.
+    """
     digits = high_digits(images, statement.packing.modulus)
     return hash_parts("knowledge", statement.digest, hash_arrays(digits))
 

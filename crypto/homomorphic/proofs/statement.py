@@ -41,7 +41,7 @@ class Statement:
 
 
 def hash_arrays(arrays: Iterable[Ints]) -> bytes:
-    """Shorten arrays of fixed shapes to an argument of `hash_parts`.
+    """Hash large arrays of fixed shapes with BLAKE2b, to pass the digest to `hash_parts`.
 
     A proof hashes megabytes, and BLAKE2b is twice as fast as SHAKE-256.
     """

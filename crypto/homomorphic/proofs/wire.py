@@ -46,6 +46,6 @@ def decode_proof(proof: bytes, size: int) -> tuple[bytes, Ints]:
 
 
 def draw_masks(stream: Stream, count: int) -> Ints:
-    """Return int64[count, 8192], uniform over the values of a word."""
+    """Draw a proof's masks: int64[count, 8192], uniform over the signed 32-bit integers."""
     words = np.frombuffer(stream.take(_WORD.itemsize * count * DEGREE), _WORD)
     return words.astype(np.int64).reshape(count, DEGREE)
