@@ -1,4 +1,4 @@
-"""User errors with the files of runs and studies."""
+"""The error that is raised when the files of a run or a study cannot be used."""
 
 from tclearn.config.errors import ScenarioError
 

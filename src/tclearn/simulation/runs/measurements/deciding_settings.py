@@ -1,4 +1,4 @@
-"""Finds the settings that decide a run's result although its user may never have chosen them.
+"""Finds settings, often defaults, that dominate a run's result without the user noticing.
 
 Runs print each finding with its figures, except for rejections, which their summary counts anyway.
 Studies store its key with each replication, and print one line for all the cells that it concerns.
@@ -30,7 +30,7 @@ _TOPPED_UP_SHARE_MAX: Final = 0.25
 
 
 def find_deciding_settings(scenario: Scenario, cohort: Cohort, outcome: Outcome) -> list[Deciding]:
-    """Return the findings that apply to a run."""
+    """Return the ways in which settings, such as equal weights, dominated this run's result."""
     rejections = [Deciding.REJECTIONS] if _rejects_most_models(scenario, outcome) else []
     return [*describe_deciding_settings(scenario, cohort, outcome), *rejections]
 
@@ -38,7 +38,10 @@ def find_deciding_settings(scenario: Scenario, cohort: Cohort, outcome: Outcome)
 def describe_deciding_settings(
     scenario: Scenario, cohort: Cohort, outcome: Outcome
 ) -> dict[Deciding, str]:
-    """Return the findings that a run prints, each with a message that gives its figures."""
+    """Return a warning, with figures, for each setting that dominated a run's result.
+
+    Rejections by validation are left out, because the summary counts them anyway.
+    """
     messages = {
         Deciding.POISONERS: _describe_poisoners(scenario, outcome),
         Deciding.WEIGHTS: describe_equal_weights(scenario, cohort),
@@ -80,7 +83,7 @@ def describe_equal_weights(scenario: Scenario, cohort: Cohort) -> str:
 
 
 def _describe_not_finite(scenario: Scenario, outcome: Outcome) -> str:
-    """Say how many rounds a custom rule lost by a result that is not finite."""
+    """Say how many rounds were lost because a custom aggregation rule returned NaN or infinity."""
     if scenario.combination is None or not (count := _count_not_finite(scenario, outcome)):
         return ""
     rules = scenario.combination.name_custom_rules()

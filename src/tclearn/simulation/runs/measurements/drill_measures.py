@@ -25,7 +25,10 @@ from ..summary_parts.recall_metrics import Drill, DrilledRecall
 
 
 def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcome) -> Drill:
-    """Measure the recalls on the chain that the run has scored."""
+    """Measure the delay, cost and effect of each rollback of a harmful model in a run.
+
+    It reads the replica whose final model the run has scored.
+    """
     alarms: list[dict[str, Any]] = []
     recorded_us: dict[int, int] = {}
     for line in read_events(directory.trace, "alarm", "append"):

@@ -13,7 +13,10 @@ from ...coalition.wire.joint_key import count_attempts
 
 
 def warn_of_false_shares(scenario: Scenario, plan: TrainingPlan) -> Iterator[str]:
-    """Yield a warning if a leader cannot try enough sets of key holders to avoid all liars."""
+    """Warn if a tolerated number of attackers could block threshold decryption with false shares.
+
+    That is so if a leader cannot try enough sets of key holders to find one without a liar.
+    """
     section, norm = scenario.protection, plan.norm
     if section is None or norm is None or not has_joint_key(scenario):
         return

@@ -13,7 +13,7 @@ from ..summary_parts.performance import compare_risk
 from .model_quality import CLEAR_ERRORS
 
 _TOLERATED_SHARE: Final = 1 / 5
-"""How far a class's mean risk may be off, as a share of its rate or, if less, of the others'."""
+"""How far a class's mean predicted risk may be off, as a share of min(rate, 1 - rate)."""
 
 
 def warn_of_mean_risk(

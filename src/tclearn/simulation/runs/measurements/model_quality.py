@@ -1,4 +1,4 @@
-"""Warns of a final model that is not worth having, which no invariant would show.
+"""Warns if the final model is no better than simple alternatives, which no invariant checks.
 
 T is the test set.
 """
@@ -44,7 +44,10 @@ class Comparison:
         return sum(defined) // len(defined) if defined else None
 
     def is_clearly_worse(self, model: Tallies, rivals: Sequence[Tallies]) -> bool:
-        """Whether a model is below the mean of its rivals by more than chance, and by enough."""
+        """Whether a model scores clearly below the mean of `rivals`.
+
+        The gap must exceed both `CLEAR_LOSS_PPM` and `CLEAR_ERRORS` jackknife standard errors.
+        """
         own_ppm = self.mean_score([model])
         rival_ppm = self.mean_score(rivals)
         if own_ppm is None or rival_ppm is None or rival_ppm - own_ppm <= CLEAR_LOSS_PPM:
@@ -59,7 +62,11 @@ class Comparison:
 
 
 def warn_of_bad_model(coalition: Coalition, on_test: HeldOutScores) -> Iterator[str]:
-    """Yield a warning if the final model loses on T to a simple alternative."""
+    """Warn if a constant, the initial model or local training rivals the final model on T.
+
+    A constant need only be as good, and the other two must be clearly better. It also warns of a
+    classifier that predicts one class for everybody.
+    """
     plan = coalition.plan
     task = plan.model.task
     test_set = coalition.cohort.test_set

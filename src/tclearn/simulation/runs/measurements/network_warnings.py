@@ -1,4 +1,4 @@
-"""Warnings on networks that differ from what they suggest."""
+"""Warns where the simulated network behaves otherwise than its scenario suggests."""
 
 from collections.abc import Iterator
 
@@ -13,7 +13,10 @@ from ...engine.network.relays import find_relays
 
 
 def warn_of_network(scenario: Scenario, end_us: int, slot_count: int) -> Iterator[str]:
-    """Yield warnings on how the files of a network were read, and on relays in spite of faults."""
+    """Yield notes on the network's files, and warnings on routes that bypassed a fault.
+
+    A route may cross a partition or a firewall, or lead through a crashed hospital.
+    """
     network = scenario.network
     yield from note_network_files(network, scenario.hospitals)
     if network.graph == "complete":

@@ -41,7 +41,7 @@ _Scorer = Callable[[bytes | AcceptedModel, int], int | None]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Moment:
-    """The chain after one record."""
+    """The round, time, current model and number of training rows after one block of the ledger."""
 
     round: int
     time_us: int
@@ -53,7 +53,11 @@ class _Moment:
 def measure_records(
     scenario: Scenario, coalition: Coalition, run: Path, replica: Path
 ) -> RecordsResult | None:
-    """The result on the chain of a replica; None if it does not keep its data in blocks."""
+    """Measure, from a replica, the gain from newly arrived records and the cost of unlearning.
+
+    The result is None if the scenario does not keep its data in blocks, as arrivals and withdrawals
+    need.
+    """
     data, plan, blobs = coalition.data, coalition.plan, BlobStore(run / BLOBS_FOLDER)
     if data is None:
         return None
@@ -151,7 +155,7 @@ def _years(
 def _undisturbed_models(
     scenario: Scenario, secret: bytes | None, rounds: Set[int]
 ) -> Mapping[int, bytes]:
-    """The models after some rounds if all hospitals only train, validate and vote."""
+    """Retrain without faults, notices or secure aggregation; return the models after `rounds`."""
     # The bound stays, because it clips and weighs the updates. Adapting it would need a full run.
     proof = scenario.proof and scenario.proof.model_copy(update={"adaptive": None})
     changes = {

@@ -16,7 +16,7 @@ from ...coalition.outcome import Outcome, RoundRow
 
 
 def list_honest_rounds(outcome: Outcome) -> list[RoundRow]:
-    """Return the blocks that decide on a model whose round had no poisoned update."""
+    """Return the rows of the blocks that decided on a model without any poisoned update."""
     # A masked model comes one block after its updates, so rounds are compared instead of slots.
     round_of = {row.height + 1: row.round_count for row in outcome.rounds}
     poisoned = {round_of.get(row.slot, 0) for row in outcome.updates if row.origin.poisoned}
@@ -33,7 +33,7 @@ def count_candidates(outcome: Outcome) -> int:
 
 
 def is_voted_down(row: RoundRow) -> bool:
-    """Whether a block's model was lost to verdicts, and not to an outage or a timeout."""
+    """Whether validators rejected a block's model, as opposed to an outage or a timeout."""
     return (
         row.type is RecordType.REJECTED
         and row.global_score is not None
@@ -70,5 +70,5 @@ def warn_of_rejected_rounds(scenario: Scenario, outcome: Outcome) -> Iterator[st
 
 
 def _list_rejected(outcome: Outcome) -> list[RoundRow]:
-    """The honest rounds that were lost to verdicts."""
+    """The rounds without poisoned updates whose model the validators rejected."""
     return list(filter(is_voted_down, list_honest_rounds(outcome)))

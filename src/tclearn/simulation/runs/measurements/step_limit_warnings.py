@@ -43,7 +43,7 @@ def warn_of_step_limit(scenario: Scenario, coalition: Coalition, outcome: Outcom
 
 
 def _warn_of_harmful_updates(updates: Sequence[UpdateRow]) -> Iterator[str]:
-    """Name the hospitals whose whole updates often fail on G; shortened ones may have passed."""
+    """Warn of hospitals whose unclipped updates often failed on G; clipped ones may have passed."""
     made = Counter(row.instance for row in updates)
     harmful = Counter(row.instance for row in updates if row.origin.is_whole_harmful)
     # Two mild losses also happen to honest hospitals, unlike one that keeps an update whole.

@@ -1,4 +1,4 @@
-"""The one setting that a run suggests: longer timeouts, if a round may not fit into them."""
+"""Suggests longer timeouts if a round may not fit into them. A run suggests no other setting."""
 
 from collections.abc import Iterator
 

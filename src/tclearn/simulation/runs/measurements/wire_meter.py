@@ -21,7 +21,10 @@ from .wiretap import MESSAGE_SIZE_MAX, WireFrame, Wiretap, read_frames
 
 
 class WireMeter(Wiretap):
-    """A wiretap that tries to read each frame at once and keeps only the counts."""
+    """Counts the bytes sent, and those an eavesdropper can read now or after breaking X25519.
+
+    Unlike a `Wiretap`, it keeps no frames.
+    """
 
     def __init__(
         self,
@@ -38,11 +41,11 @@ class WireMeter(Wiretap):
         self._expected_errors: tuple[type[Exception], ...] = (
             (EncodingError, SimulationError) if has_custom_messages else (TooLargeError,)
         )
-        """A user's code may send anything, but every built-in message has an encoding."""
+        """The errors that only end the measurement. Custom code may send what has no encoding."""
         self._broken: dict[tuple[str, str], SessionKeys | None] = {}
 
     def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
-        """Measure a message. One that is too large, or a user's without an encoding, ends that."""
+        """Count a message. One that is too large, or custom and unencodable, ends all counting."""
         try:
             if receivers and self.counted is not None:
                 super().sent(sender, receivers, message)
@@ -72,7 +75,7 @@ class WireMeter(Wiretap):
 
 
 def make_wire_meter(scenario: Scenario, coalition: Coalition) -> WireMeter | None:
-    """The meter of a run; None if its messages are not encrypted."""
+    """Create the `WireMeter` of a run; None if its messages are not encrypted."""
     if scenario.protection is None or not scenario.seals_messages:
         return None
     suite = Suite(scenario.protection.transport)

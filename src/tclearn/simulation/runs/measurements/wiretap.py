@@ -85,7 +85,7 @@ class RecordedHandshake:
 
 
 class Wiretap:
-    """Follows a run and keeps its traffic. Satisfies `coalition.run.Follower`."""
+    """Records every message of a run as bytes on the wire. Satisfies `coalition.run.Follower`."""
 
     def __init__(
         self, seed: Secret, chain: Digest, keys: Mapping[NodeId, PrivateKey], suite: Suite | None
@@ -202,7 +202,7 @@ def read_frames(
 
 
 def to_wire_value(value: object) -> Value:
-    """Return a message as a value that is encoded: what it is made of, by name."""
+    """Convert a message to plain lists, mappings and scalars, which can be encoded for the wire."""
     if isinstance(value, Format):
         return value.number
     if isinstance(value, SummarisedDelta):

@@ -1,4 +1,4 @@
-"""The files around an audit: an earlier report to resume from, evidence, anchors."""
+"""Reads an earlier audit's report to continue from it, and writes evidence files and anchors."""
 
 import json
 from collections.abc import Mapping
@@ -26,7 +26,7 @@ from .anchoring import build_anchor
 
 
 def resume_points(path: Path) -> Mapping[str, Resume]:
-    """Where an earlier audit ended, from its JSON report.
+    """Read from an earlier audit's JSON report the point up to which it checked each replica.
 
     Raises:
         StoreError: The file is not a report, or the audit had findings.
@@ -108,7 +108,7 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
 
 
 def _read_earlier_anchor(path: Path) -> Anchor | None:
-    """The anchor next to the run, which a newer one of the same run replaces."""
+    """Read the existing anchor that is to be renewed; None if it is missing or unreadable."""
     try:
         return parse_anchor(read_regular(path, ANCHOR_SIZE_MAX))
     except OSError, AnchorError:

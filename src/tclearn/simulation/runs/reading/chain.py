@@ -1,4 +1,4 @@
-"""Opens the chain of a run for a command, and tells the user what was passed over.
+"""Chooses the replica of a run's ledger that a command reads, and warns if others differ.
 
 A command calls `open_chain` once, and hands the result to everything that reads blocks.
 """
@@ -27,7 +27,7 @@ def open_chain(run: Path) -> Reference:
 
 
 def describe_choice(reference: Reference) -> Iterator[str]:
-    """Yield a clause for each reason why another replica would give other answers."""
+    """Yield a phrase for each caveat on the chosen replica, such as a fork or a damaged copy."""
     name = reference.directory.name
     if reference.others:
         yield f"{_join(reference.others)} have a different genesis from {name}, which is read"

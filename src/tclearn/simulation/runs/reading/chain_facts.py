@@ -15,7 +15,7 @@ from ..stored.walk import walk_sound
 
 @dataclass(slots=True)
 class ChainFacts:
-    """The round of each slot, and which slots were undone or held no round."""
+    """The training round of each slot, and the slots that were rolled back or held no round."""
 
     rounds: dict[int, int] = field(default_factory=dict)
     """The round of learning, by slot. Notices and the steps of a masked round take slots too."""
@@ -26,7 +26,7 @@ class ChainFacts:
 
 
 def read_chain_facts(reference: Reference | None) -> ChainFacts:
-    """Read the sound blocks of a run's reference replica; a run without one has no facts."""
+    """Collect `ChainFacts` from the valid blocks of the reference replica; empty without one."""
     facts = ChainFacts()
     if reference is None:
         return facts

@@ -17,7 +17,10 @@ _COUNTED: Final = re.compile(r"(?:(height|round|year)[ =-]*)?(\d{1,18})", re.IGN
 
 @dataclass(frozen=True, slots=True)
 class ChainPosition:
-    """The last record at which a measure of the chain is at most some number."""
+    """A point in a ledger's history, given as a height, a time, a round or a year.
+
+    It stands for the last block at which that quantity is at most `number`.
+    """
 
     unit: str
     """`height`, `time` (in microseconds), `round` or `year`."""
@@ -63,7 +66,7 @@ def year_of(state: ChainState) -> int | None:
 
 
 def state_at(replica: Path, text: str) -> ChainState:
-    """The chain of a replica up to a point.
+    """Return the chain state of a replica at the point that `text` names, such as `round 30`.
 
     Raises:
         StoreError: The point cannot be read, or the replica is damaged or ends before it.
@@ -83,7 +86,10 @@ def state_at(replica: Path, text: str) -> ChainState:
 
 @dataclass(frozen=True, slots=True)
 class DecisionBounds:
-    """What a ledger shows about the decisions at some time; its blocks date only proposals."""
+    """Bounds on how far a ledger was decided at some time.
+
+    The exact height is unknown, because blocks record when they were proposed, not decided.
+    """
 
     time_us: int
     """The time that was asked for."""
@@ -94,7 +100,10 @@ class DecisionBounds:
 
 
 def bound_decisions(replica: Path, text: str) -> DecisionBounds | None:
-    """The bounds at a point that `state_at` has accepted; None unless it is a time."""
+    """Bound the height that was decided by the time in `text`; None if `text` is no time.
+
+    `state_at` must have accepted `text`.
+    """
     when = ChainPosition.parse(text)
     if when.unit != "time":
         return None

@@ -13,11 +13,13 @@ from ..errors import ReportError
 
 
 def split_as_recorded(scenario: Scenario, genesis: Genesis) -> Cohort:
-    """Return the sets of a run's last round; `scenario` has the paths of its data.
+    """Reload and split a run's data as in its last round, and check them against its genesis.
+
+    `scenario` has the current paths of the data.
 
     Raises:
         DataError: The data cannot be read.
-        ReportError: They give other rows than the run had.
+        ReportError: The data give other rows than the run had.
     """
     if genesis.format.number < FIRST_RECOMPUTED_FORMAT:
         # It has no counts, and its digests differ from today's even for the same rows.

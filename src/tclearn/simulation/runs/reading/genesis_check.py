@@ -41,7 +41,7 @@ EXCEPTIONS: Final[Mapping[str, str]] = {
     "step_limit.weights": _FROM_TRIAL,
     "step_limit.statistics": _FROM_TRIAL,
 }
-"""The fields whose difference is no contradiction, each with the reason."""
+"""The genesis fields that may differ from what the scenario gives, each with the reason."""
 
 _FROM_INPUTS: Final = (
     "data.hospitals.*.row_count",

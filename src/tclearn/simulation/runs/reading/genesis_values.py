@@ -1,4 +1,4 @@
-"""Takes the values of a genesis apart and puts them into words, whatever fields it has."""
+"""Splits any value of a genesis block into named parts, and formats it as text for messages."""
 
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass

@@ -153,7 +153,7 @@ class ModelAt:
 
 
 def model_at(directory: Path, when: str) -> ModelAt:
-    """Follow a replica to a height or a time, and on to where its model is withdrawn.
+    """Return the model that was current at `when`, and the later rollback that withdrew it, if any.
 
     Raises:
         StoreError: The replica cannot be read, or ends earlier.
@@ -209,7 +209,7 @@ class RatedModel:
 
 
 def rated_models(directory: Path) -> Iterator[RatedModel]:
-    """Yield each model of a replica of which there are opinions."""
+    """Yield each model of a replica that experts have rated, with their ratings."""
     models: dict[Digest, tuple[int, int | None]] = {}
     ratings: dict[Digest, dict[str, int]] = {}
     for step in walk(directory):

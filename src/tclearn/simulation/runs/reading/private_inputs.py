@@ -1,4 +1,4 @@
-"""The inputs of a run in the hospitals' own folders: withdrawal lists and secrets of salts.
+"""Reads the inputs in hospitals' private folders of a run: withdrawal lists and salt secrets.
 
 A file that is missing or unusable gets a substitute, so that one member cannot stop the audit of
 all others. Whatever depends on the substitute is then not reproduced.
@@ -28,7 +28,7 @@ class PrivateInputs:
         self.scenario = scenario
         """The scenario, without the lists that cannot be used."""
         self.problems: list[str] = []
-        """The files that got a substitute, in words."""
+        """A message for each missing or unusable file, which was replaced by a substitute."""
         self._run = run
         self._lists = {
             number: (
@@ -49,13 +49,16 @@ class PrivateInputs:
 
     @property
     def suspects(self) -> str:
-        """A hint that names the private files, to append to a difference that they can cause."""
+        """A suffix for error messages that names the private files which may cause a mismatch."""
         files = [file for _, file in self._lists.values()]
         files += [f"{HOSPITALS_FOLDER}/*/{SALTS_FILE}"] * (self.secrets is not None)
         return f" (check {', '.join(files)})" if files else ""
 
     def drop_lists(self, path: Sequence[str | int], reason: str) -> bool:
-        """Drop the withdrawal list at a scenario path, or else all; False if none is in use."""
+        """Ignore the withdrawal list that the key `path` names, or all if it names none in use.
+
+        Returns False if no list was in use.
+        """
         entries = list(self.scenario.withdraw)
         in_use = [number for number in self._lists if entries[number].file is not None]
         for number in [index for index in in_use if index in path] or in_use:
@@ -65,9 +68,9 @@ class PrivateInputs:
         return bool(in_use)
 
     def blame_lists(self, nodes: Collection[NodeId]) -> Mapping[str, Violation]:
-        """The changed files of hospitals whose lists do not open their commitment.
+        """Return violations, by file, for `nodes`, whose withdrawal lists differ from the genesis.
 
-        A hospital with a missing file has none: that cannot be told from an incomplete copy.
+        A hospital with a missing file gets none, since the run may just be an incomplete copy.
         """
         changed = {}
         for node in nodes:

@@ -16,7 +16,7 @@ from ..errors import ReportError
 
 
 class IncomparableError(Exception):
-    """Nothing of the run can be recomputed here; the message says why."""
+    """A stored run cannot be recomputed here, because its inputs are missing or have changed."""
 
     def __init__(self, reason: str, changed: Mapping[str, Violation] | None = None) -> None:
         super().__init__(reason)

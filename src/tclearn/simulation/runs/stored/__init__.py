@@ -1,1 +1,1 @@
-"""What both writing and reading need of a run: its tables, scenario, secret, blocks and trace."""
+"""File formats that a run's writers and readers share: tables, scenario, secret, blocks, trace."""

@@ -68,7 +68,9 @@ def write_preprocessing(
 
 
 def match_earlier_reading(directory: RunDirectory, run: Path, genesis: Genesis) -> None:
-    """Remove from a recomputed file the marks of newer ways of reading that an earlier run lacks.
+    """Make a recomputed preprocessing file comparable with that of `run`, from an earlier release.
+
+    This removes the flags of newer data-reading rules that `run` lacks.
 
     If that run had read any value differently, its data would not match its genesis.
     """
@@ -115,7 +117,7 @@ def read_risk_offsets(run: Path, genesis: Genesis) -> Mapping[str, float]:
 
 
 def parse_content(file: bytes) -> Any:
-    """Return what such a file stores, without checking its digest; raises if it is malformed."""
+    """Parse a preprocessing file without checking its digest; raises if it is malformed."""
     return json.loads(file)["content"]
 
 

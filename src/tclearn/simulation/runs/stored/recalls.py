@@ -50,13 +50,13 @@ class Rollback:
     models: tuple[ModelFile, ModelFile]
     """The current model before and after the record."""
     kept: tuple[Ancestor, ...]
-    """The models that stay."""
+    """The accepted models that the request leaves in the current model's lineage."""
     withdrawn: tuple[Ancestor, ...]
-    """The descendants of the good model; none if the request was rejected."""
+    """The models accepted after the restored one; none if the request was rejected."""
     rounds_lost: int
     """The rounds from the first withdrawn model on, rejected ones included."""
     users: tuple[NodeId, ...]
-    """The members while a withdrawn model was current."""
+    """The hospitals that were members while a withdrawn model was current."""
     new_keys: tuple[NodeId, ...]
     """The members of `users` whose key changed while a withdrawn model was current."""
 

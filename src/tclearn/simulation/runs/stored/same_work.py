@@ -1,6 +1,7 @@
-"""Decides whether two scenarios are the same work, for resuming runs, studies and thresholds.
+"""Decides whether two scenarios compute the same, so that stored work can be resumed.
 
-They are if they have the same settings, files and pretrained weights. Files count by their content.
+Runs, studies and thresholds count two scenarios as the same if they have the same settings, files
+and pretrained weights. Files count by their content.
 Descriptions and expectations don't count, and neither does the salt that a stored run draws.
 The modules that custom code imports from elsewhere count too, but only while work is resumed.
 """
@@ -26,7 +27,9 @@ _LABEL: Final = "tclearn/work-identity/v1"
 
 
 def digest_work(scenario: Scenario, weights: bytes) -> Digest:
-    """Return the identity of a scenario; `weights` is the result of `digest_weights`.
+    """Hash the settings, files and weights that decide whether stored work fits a scenario.
+
+    `weights` is the result of `digest_weights`.
 
     Raises:
         ScenarioError: A file of the scenario cannot be read.
@@ -61,9 +64,10 @@ def digest_weights(scenario: Scenario) -> bytes:
 
 
 def check_dependencies(scenario: Scenario) -> None:
-    """Keep a run's dependencies as its first result, or compare them with the kept ones.
+    """Check that the modules which custom code imports are unchanged since the run began.
 
-    The record is thus lost only together with the work that it describes.
+    A new run records them as the first entry of its cache for resuming. The record is thus lost
+    only together with the work that it describes.
 
     Raises:
         StoreError: The kept work was computed with other modules.

@@ -19,7 +19,7 @@ _FAILED_BASELINE: Final = re.compile(r"the baseline '([^']+)' failed, and is lef
 
 
 def names_blockade(reason: str | None) -> bool:
-    """Whether a summary's `reason` is that no proposal passed, although blocks were decided."""
+    """Whether a run's `reason` says it stalled because no proposal passed, though blocks came."""
     return reason in _BLOCKADES
 
 

@@ -38,7 +38,7 @@ class ChainStep:
 
 @dataclass(frozen=True, slots=True)
 class BrokenBlock:
-    """The fault that ends a walk: no later block can be placed."""
+    """The first invalid or unreadable block of a replica; no later block can be checked."""
 
     height: int
     """The height of the invalid block."""
@@ -46,7 +46,9 @@ class BrokenBlock:
 
 
 def walk(directory: Path) -> Iterator[ChainStep | BrokenBlock]:
-    """Yield the blocks of a replica from its genesis on; a torn tail ends it, and so does a fault.
+    """Yield a replica's blocks from the genesis on, and a `BrokenBlock` at the first invalid one.
+
+    An incompletely written last record just ends the iteration.
 
     Memory holds one block.
     """
@@ -67,5 +69,5 @@ def walk(directory: Path) -> Iterator[ChainStep | BrokenBlock]:
 
 
 def walk_sound(directory: Path) -> Iterator[ChainStep]:
-    """Yield the blocks before the first fault, for a reader that leaves the fault to the audit."""
+    """Yield the blocks of a replica up to the first invalid one, which is left to the audit."""
     return (step for step in walk(directory) if isinstance(step, ChainStep))

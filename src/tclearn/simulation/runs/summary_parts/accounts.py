@@ -1,4 +1,4 @@
-"""The part of a run's summary that says why rounds were lost, and who was left out for it."""
+"""The summary lines on why rounds were lost, and on hospitals left out of sums as suspects."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -41,7 +41,7 @@ def count_undecided(accounts: Accounts | None) -> int:
 
 
 def capture_rows(captured: Sequence[CapturedCommittee]) -> Lines:
-    """Yield the faulty and the other voters of each captured committee."""
+    """Yield lines on each voting committee in which faulty hospitals held too many seats."""
     for committee in captured:
         faulty, voters = committee.faulty, committee.voters
         seats = f"{len(faulty)} of the {plural(len(voters), 'seat')} for block {committee.height}"
@@ -52,7 +52,7 @@ def capture_rows(captured: Sequence[CapturedCommittee]) -> Lines:
 
 
 def loss_rows(accounts: Accounts) -> Lines:
-    """Yield a line for each cause of lost rounds but plain rejections, and one on suspects."""
+    """Yield a line per cause of lost rounds, except rejection, and one on suspects left out."""
     losses = (loss for loss in accounts.losses if loss.rounds and loss.cause is not Cause.REJECTED)
     for loss in losses:
         yield "lost", f"{plural(loss.rounds, 'round')}: {describe_loss(loss)}"

@@ -27,7 +27,10 @@ def measure_success(run: StoppedRun) -> int | None:
 
 
 def measure_control(run: StoppedRun) -> int | None:
-    """Return the control's rate for the best trigger; None without a backdoor or baselines."""
+    """Return the best trigger's success rate on the unattacked `pooled` baseline.
+
+    It is None without a backdoor or without baselines.
+    """
     on_test = run.outcome.on_test
     if on_test is None or not on_test.triggers:
         return None
@@ -36,7 +39,7 @@ def measure_control(run: StoppedRun) -> int | None:
 
 
 def measure_at_cut_off(run: StoppedRun) -> tuple[int, int | None] | None:
-    """Return the rates of the final model and of the control, each at its own cut-off."""
+    """Return the trigger's success on the final and the pooled model, each at its own threshold."""
     on_test = run.outcome.on_test
     if on_test is None or not on_test.triggers_at_cut_off:
         return None

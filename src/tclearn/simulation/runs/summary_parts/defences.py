@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class SearchResult:
-    """The rounds of a search, numbered from 1."""
+    """What the search for a poisoning hospital did in which rounds, numbered from 1."""
 
     direction: tuple[int, ...]
     """The rounds that required direction proofs."""
@@ -53,7 +53,7 @@ def measure_search(run: StoppedRun) -> SearchResult | None:
 
 
 def search_result(rows: Sequence["DefenceRow"]) -> SearchResult:
-    """Summarise the rounds of a run."""
+    """Summarise the search for a poisoning hospital, from one row per round."""
     rounds = [(number, row.search) for number, row in enumerate(rows, 1)]
     suspects = sorted({node for row in rows for node in row.search.suspects})
     return SearchResult(

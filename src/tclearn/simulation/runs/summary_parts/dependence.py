@@ -33,14 +33,17 @@ class DependsOn(Flag):
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """The mark of one key of a mapping, if it differs from that of the other keys."""
+    """Gives one key of a mapping in the summary another `DependsOn` mark than its other keys."""
 
     key: str
     depends_on: DependsOn
 
 
 def find_mark(hint: Any, path: Sequence[str | int]) -> DependsOn | None:
-    """The innermost mark along a path of keys and indices into a type; None if there is none."""
+    """Return the `DependsOn` mark of the value at `path` (keys and indices) in the type `hint`.
+
+    The innermost mark along the path applies; None if there is none.
+    """
     marks: list[object] = []
     if get_origin(hint) is Annotated:
         hint, *marks = get_args(hint)

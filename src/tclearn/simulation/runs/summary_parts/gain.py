@@ -47,7 +47,7 @@ class Lead:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GainRow:
-    """The coalition's model against a hospital's own on the same patients, in millionths."""
+    """The coalition's model compared with local models on the same patients, in millionths."""
 
     site: str | None
     """The name of the site; None for all sites together, or for the whole test set."""
@@ -65,7 +65,7 @@ class GainRow:
 
     @property
     def joining(self) -> Lead:
-        """The lead over what the hospital could train if it stayed out."""
+        """The coalition's lead over the model that the hospital could train if it stayed out."""
         return self.over_alone or Lead(self.gain, self.interval, self.answer)
 
 
@@ -130,12 +130,12 @@ def _find_rival(gain: Gain) -> str:
 
 
 def name_rival(gain: Gain) -> str:
-    """Name the baseline of the mean gain."""
+    """Name the local baseline, with or without G, against which the overall gain is measured."""
     return BASELINE_NAMES["local" if _find_rival(gain) == "own" else "local_with_global"]
 
 
 def describe_rival(gain: Gain) -> str:
-    """Name the model over which a site's gain is the coalition's lead."""
+    """Describe, for a table's caption, the local model against which a site's gain is measured."""
     if gain.total.over_alone is not None:
         return "local training, in which a site uses all of its own rows"
     return "the better of a site's local models, with or without the shared set G"
@@ -168,7 +168,7 @@ def _describe_sites(sites: Sequence[GainRow]) -> str:
 
 
 def tabulate_gain(gain: Gain, hidden_sites: Container[str | None] = ()) -> Table:
-    """The table of the sites together, and then of each one; it fits a terminal of 80 columns."""
+    """Tabulate scores and gains for all sites together and for each; it fits in 80 columns."""
     scored_count = sum(row.gain is not None for row in gain.sites)
     total_name = "all sites"
     if scored_count != gain.hospital_count:

@@ -14,12 +14,12 @@ from .part import Lines, StoppedRun
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GuideResult:
-    """The counts of a run with a guide."""
+    """The root set's size, the step lengths and the accepted poison of a run with a guide."""
 
     root_rows: int
     """The rows of the root set."""
     lengths: tuple[float | None, ...]
-    """The length that a direction got in each round; None if no candidate stated one."""
+    """The length of the guided step in each round; None if no candidate stated one."""
     poisoned_averaged: int
     """The poisoned updates that are part of an accepted model."""
 

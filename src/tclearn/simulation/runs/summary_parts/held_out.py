@@ -63,7 +63,10 @@ def score_rows(
 
 
 def measure_certified(run: StoppedRun) -> Mapping[str, int] | None:
-    """Return the certified share of T by the number of attackers; None if nothing is certified."""
+    """Return the certified test accuracy for each number of attackers; None if there is none.
+
+    It is the share of T that stays correct whatever these attackers send in the last round.
+    """
     on_test = run.outcome.on_test
     if on_test is None or not on_test.certified:
         return None

@@ -62,7 +62,7 @@ class NormProofs:
     rounding: str | None = None
     """The rounding mode; None, like `rounding_error`, if the stored run did not record it."""
     rounding_error: float | None = None
-    """The mean distance of an honest update from its integers, as a share of its norm."""
+    """The mean error from rounding an honest update to integers, as a share of its norm."""
 
 
 def measure_proofs(run: StoppedRun) -> NormProofs | None:
@@ -99,18 +99,18 @@ def _statistics_share(origins: Sequence["Origin"]) -> float | None:
 
 
 def proven_words(norm_bound: float) -> str:
-    """The guarantee of a valid proof."""
+    """Phrase what a valid norm proof guarantees, such as "norm at most 2, proven"."""
     return f"norm at most {norm_bound:g}, proven"
 
 
 def rule_words(rule: "NormRule") -> str:
-    """The guarantee of the rule in a genesis; in integer units if its quantiser is unknown."""
+    """Phrase the norm bound that a genesis requires; in integer units for an unknown quantiser."""
     bound = read_norm_bound(rule)
     return f"integer {proven_words(rule.bound)}" if bound is None else proven_words(bound)
 
 
 def read_norm_bound(rule: "NormRule") -> float | None:
-    """The bound of the rule in a genesis; None if its quantiser is unknown."""
+    """Read the real-valued norm bound from a genesis's rule; None for an unknown quantiser."""
     clip = _CLIP.search(rule.quantiser)
     return float.fromhex(clip[1]) if clip else None
 

@@ -1,4 +1,4 @@
-"""What a feature provides for the summary of a run, and what it may measure."""
+"""Defines `SummaryPart`, by which a feature adds a value and its lines to a run's summary."""
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -72,7 +72,7 @@ class Performance:
     """The performance of the final model on the test set T."""
 
     positive: str | None
-    """The class that the sensitivity counts, if there are two."""
+    """The positive class, to which the sensitivity refers; None unless there are two classes."""
     resamples: int
     scores: tuple[SiteScore, ...]
     """All of T first, then each site; the run's reported score leads each group."""
@@ -95,7 +95,7 @@ class Performance:
 
 
 def performance_rows(performance: Performance) -> Lines:
-    """The metrics on all of T, and the first one by site."""
+    """Yield the summary lines with each metric on the whole test set, and the main one by site."""
     pooled = [score for score in performance.scores if score.site is None]
     names = {score.metric: name_metric(score.metric) for score in pooled}
     names["sensitivity"] = f"sensitivity for {performance.positive}"
@@ -155,7 +155,7 @@ def _format_risk(risk: float) -> str:
 
 
 def describe_cut_off(probability: float) -> str:
-    """A cut-off with its origin; one near certainty keeps the digits that tell it from 1."""
+    """Format a classification threshold; one close to 1 keeps the digits that tell it from 1."""
     is_near_one = 0.99 < probability < 1
     digits = 2 - math.floor(math.log10(1 - probability)) if is_near_one else 3
     return f"probability {probability:.{digits}g}, chosen on G"

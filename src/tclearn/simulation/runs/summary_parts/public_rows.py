@@ -18,7 +18,7 @@ class PublicRows:
     """Where G and the root set come from. No count is stated, as it could reveal a withdrawal."""
 
     drawn_ppm: int
-    """The share of all patients that was drawn for them at random."""
+    """The share of all patients that was drawn at random for G and the root set."""
     is_given: bool
     """Whether the data name the rows of G."""
     hospital_sites: tuple[str, ...] | None
@@ -29,7 +29,7 @@ class PublicRows:
 
 
 def measure_public_rows(run: StoppedRun) -> PublicRows:
-    """Return the origin of a run's public rows."""
+    """Return where the rows that all hospitals share (G and the root set) come from."""
     cohort, data = run.coalition.cohort, run.scenario.data
     is_given = "G" in cohort.given_sets
     global_ppm = 0 if is_given else data.global_fraction_ppm

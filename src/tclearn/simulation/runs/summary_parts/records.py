@@ -15,7 +15,10 @@ from .part import Lines
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class YearScore:
-    """The end of a year, or of the run. Scores are on T as it was then, in millionths."""
+    """The test scores at the end of a year or of the run, with and without newly arrived data.
+
+    Scores are on the test set as it was then, in millionths.
+    """
 
     year: int
     round: int
@@ -23,7 +26,7 @@ class YearScore:
     """The members' training rows on the ledger, as rounded on arrival."""
     coalition: int
     first_data: int
-    """The score of the same hospitals, without faults, if they stay with their first block."""
+    """The score of a fault-free run in which hospitals train only on their initial data."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -20,7 +20,7 @@ NAMES_MAX: Final = 6
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SelectionResult:
-    """The counts of a run with selection."""
+    """How often each hospital's updates were ranked and left out, and how much poison got in."""
 
     ranked: Mapping[str, int]
     """By hospital, the number of its updates that were ranked."""

@@ -34,7 +34,7 @@ class Shortening:
 
 
 def measure_shortening(run: StoppedRun) -> Shortening | None:
-    """The hospitals that lost much of their honest updates in a typical round; None if none did."""
+    """Find the hospitals whose honest updates were typically clipped a lot; None if none were."""
     scenario, coalition = run.scenario, run.coalition
     plan = coalition.plan
     rule = plan.selection

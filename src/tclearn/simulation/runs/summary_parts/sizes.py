@@ -43,7 +43,7 @@ def measure_dimensions(run: StoppedRun) -> Dimensions:
 
 
 def measure_row_counts(run: StoppedRun) -> RowCounts | None:
-    """The row counts for a run's summary, which must not show that one more patient withdrew."""
+    """Return the counts of data rows, with withdrawals rounded so that no single one shows."""
     rows = run.coalition.cohort.row_counts
     if run.is_interrupted or rows is None or not (run.scenario.data.files or rows.never_arrived):
         return None

@@ -28,7 +28,7 @@ _UNKNOWN: Final = "those of a cluster"
 def with_baseline_kernels(
     summary: Summary, scenario: Scenario, coalition: Coalition, workers: Workers
 ) -> Summary:
-    """Add the kernels to the summary of a run, if it has linear baselines."""
+    """Record in a summary which processor-specific routines fitted its linear baselines, if any."""
     kernels = _describe_kernels(scenario, coalition, workers)
     if kernels is None:
         return summary

@@ -39,7 +39,9 @@ def review_coalition(
     warn: Callable[[str], None],
     alarm: Callable[[str], None] | None = None,
 ) -> None:
-    """Pass each warning to `warn`; `alarm` replaces it for a fork that needs no attacker.
+    """Check a coalition's quorums, preprocessing and custom code, and pass each warning to `warn`.
+
+    `alarm`, if given, instead gets the warning that disjoint quorums can fork without an attacker.
 
     Raises:
         PluginError: Custom code does not reproduce its results.
@@ -55,7 +57,7 @@ def review_coalition(
 
 
 def review_scenario(scenario: Scenario, warn: Callable[[str], None]) -> None:
-    """Review the data and the coalition of a scenario that is trained elsewhere, on other seeds."""
+    """Warn about a scenario's data and coalition, for a caller that trains it on other seeds."""
     review_data([scenario], warn)
     review_coalition(scenario, bootstrap(scenario), warn)
 
@@ -106,7 +108,10 @@ def check_smallest_quorum(genesis: Block, *, has_scoring: bool = False) -> str |
 
 
 def check_draw(scenario: Scenario) -> str | None:
-    """A warning if fewer than a third of the hospitals can be half of those that are drawn."""
+    """A warning if `training.fraction` samples so few hospitals that attackers may be half of them.
+
+    It assumes that fewer than a third of all hospitals attack.
+    """
     hospital_count = len(scenario.hospitals)
     drawn_count = scenario.training.sample_size(hospital_count)
     faulty_count = count_tolerated(hospital_count)

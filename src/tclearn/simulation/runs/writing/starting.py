@@ -58,7 +58,7 @@ class Display(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Frontend:
-    """How the caller watches a run, stops it, and has it computed."""
+    """What the command line or the Python API supplies: display, signal handling and engine."""
 
     showing: Callable[[Scenario], AbstractContextManager[Display]]
     """Opens the display of a run."""
@@ -76,7 +76,7 @@ class RequestedRun(NamedTuple):
 
 
 def names_run(name: str, out: Path | None, *, has_changes: bool) -> bool:
-    """Whether a user who resumes has named the directory of a run, and no scenario.
+    """Whether `name`, given with `--resume`, is the directory of a run rather than a scenario.
 
     Raises:
         ScenarioError: It is a run, but there are `has_changes` to its scenario, or `out`.
@@ -190,7 +190,10 @@ def _continue(directory: Path, frontend: Frontend, data: Path | None) -> RunResu
 
 
 def _open_ended(directory: Path) -> RunResult:
-    """Open a run instead of computing it, and say so. It may use custom code, as a new one may."""
+    """Open a run that has already ended, and tell the user that nothing was computed.
+
+    The result may use custom code, as that of a new run may.
+    """
     stored = load_run(directory)
     write_stderr(f"{quote_word(str(directory))} had already ended, so nothing was computed")
     if has_plugins(stored.scenario):  # their record is deleted with the kept work

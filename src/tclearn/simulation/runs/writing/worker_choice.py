@@ -91,7 +91,7 @@ def open_workers(
 def _why_results_would_differ(
     scenario: Scenario, coalition: Coalition, *, trains: bool
 ) -> str | None:
-    """What keeps other processes from computing the same as this one, if anything does."""
+    """Return why worker processes would compute other results than this one; None if they won't."""
     if depends_on_alignment():
         return "the kernels are not pinned, as when torch was used before tclearn"
     if trains and loop_remembers(scenario, coalition.plan, coalition.cohort):
@@ -100,7 +100,7 @@ def _why_results_would_differ(
 
 
 def _await_start(workers: Workers) -> None:
-    """Let the workers load the code now, or the estimate would count that time in every round."""
+    """Wait until the workers have imported the training code, so time estimates omit that."""
     calls = [workers.begin(_load_code) for _ in range(workers.count)]
     for call in calls:
         call.result()
@@ -137,7 +137,7 @@ def count_workers(
 
 
 def _count_share_rows(coalition: Coalition) -> int:
-    """The fewest rows whose outputs are worth asking a worker for."""
+    """The fewest rows for which it pays to have a worker compute the model's outputs."""
     sending_s = parameter_count(coalition.plan.model) / _SENT_VALUES_PER_S
     operation_count = (_COMPUTATION_MIN_S + sending_s) * _OPERATIONS_PER_S
     return math.ceil(operation_count / max(1, coalition.operations.forward))
