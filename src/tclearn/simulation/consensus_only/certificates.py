@@ -1,4 +1,8 @@
-"""The certificates with which hospitals of a trial prove a decision to those that lag."""
+"""Builds and checks the certificates that prove a decision in a consensus-only run.
+
+A certificate is a quorum of *deciding* statements, such as commits, for one value. Hospitals send
+it to peers that lag.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
@@ -25,7 +29,7 @@ _VoteKey: TypeAlias = tuple[NodeId, int, Digest]
 
 
 class Evidence:
-    """The deciding statements that an instance has heard, by slot."""
+    """The commits and other deciding votes that an instance has seen, kept for certificates."""
 
     __slots__ = ("_kinds", "_slots")
 
@@ -51,14 +55,14 @@ class Evidence:
             held[key] = statement
 
     def votes(self, slot: int, value: Digest) -> tuple[Signed, ...]:
-        """All statements that are held for a value."""
+        """Return all stored deciding statements for a value in a slot, with their signers."""
         held = sorted(self._slots.get(slot, {}).items())
         return tuple((voter, vote) for (voter, _, voted), vote in held if voted == value)
 
     def certificate(
         self, slot: int, value: Digest, node: NodeId, quorum_sets: QuorumSets
     ) -> tuple[Signed, ...] | None:
-        """The statements that decide a value for a node; None if too few are held."""
+        """Return a quorum of stored votes that proves `value` to `node`; None if too few."""
         views: dict[int, dict[NodeId, Statement]] = {}
         for (voter, view, voted), statement in self._slots.get(slot, {}).items():
             if voted == value:
@@ -73,7 +77,7 @@ class Evidence:
 
 
 def _rank(statement: Statement) -> tuple[int, ...]:
-    """The order of one node's deciding statements for one value."""
+    """A sort key for one node's deciding statements on one value; a later one ranks higher."""
     match statement:
         case Confirm():
             counters = (statement.prepared_counter, statement.commit_counter)
@@ -109,7 +113,10 @@ def check_trial_certificate(
 def statements_for(
     value: Digest, protocol: str, by_node: Mapping[NodeId, Sequence[Statement]], slot: int
 ) -> Sequence[tuple[Signed, ...]]:
-    """The statements of all hospitals for a value, in one set per view; one set decided it."""
+    """Group all hospitals' deciding statements for a value by view, as possible certificates.
+
+    If the value was decided, one of these groups decided it.
+    """
     views: dict[int, dict[NodeId, Statement]] = {}
     for node, statements in by_node.items():
         for statement in statements:

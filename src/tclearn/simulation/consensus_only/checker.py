@@ -53,7 +53,7 @@ class Fork:
 
 
 class Checker:
-    """Watches a trial; ask for `findings` when it is over."""
+    """Checks safety and termination during a consensus-only run; `findings` gives the results."""
 
     def __init__(
         self,
@@ -82,7 +82,7 @@ class Checker:
         """By slot, the view or ballot of its first decision, counted from 1. A slot is missing if
         no honest instance had committed its value."""
         self.is_out_of_slots = False
-        """Whether a host gave up after slots that chance may have lost, which proves no halt."""
+        """Whether a host hit its limit of failed slots, perhaps by chance: no proof of a halt."""
         self._corrupted_slots: dict[str, list[_SlotRange]] = {}
         """By instance, the slots in which an adversary controlled it, in order."""
         self._waiting = set(required)
@@ -111,14 +111,17 @@ class Checker:
         """The first violation of each property."""
 
     def held(self, instance: str, slot: int, *, held: bool) -> None:
-        """Exempt an instance while it is corrupted: from `slot` on, or until `slot` if released."""
+        """Note that an instance is corrupted from `slot` on, or is released after `slot`.
+
+        The instance is exempt from the checks while it is corrupted.
+        """
         if held:
             self._corrupted_slots.setdefault(instance, []).append((slot, None))
         else:
             self._corrupted_slots[instance][-1] = self._corrupted_slots[instance][-1][0], slot
 
     def wait_for(self, required: Set[str], watched: Set[str]) -> None:
-        """Replace the required and the watched instances."""
+        """Change which instances must decide (`required`) and which the trial waits for."""
         self._waiting = set(required) - self._finished
         self._watched = set(watched) - self._finished
         if not self._watched:
@@ -153,13 +156,16 @@ class Checker:
         before.append(statement)
 
     def lied(self, instance: str, statement: Statement) -> None:
-        """Note a statement that an instance sent instead of its node's."""
+        """Record a statement that a Byzantine instance sent in place of its node's own."""
         before = self._statements(instance, statement.slot)
         if statement not in before:
             before.append(statement)
 
     def decided(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
-        """Note a decision. A released instance owes one even in a slot in which it is exempt."""
+        """Check a decision of an honest instance, and mark any instance finished at the last slot.
+
+        An instance that the adversary has released must decide even a slot in which it is exempt.
+        """
         if self.follows(instance, slot):
             self._check_decision(instance, slot, value, time_us)
         if slot == self._slots:
@@ -193,7 +199,7 @@ class Checker:
             self.views[slot] = max(views)
 
     def finish(self, instance: str) -> None:
-        """Note that an instance has done all that termination demands."""
+        """Mark an instance as finished; the trial ends once all watched instances are."""
         self._finished.add(instance)
         if instance in self._watched:
             self._waiting.discard(instance)

@@ -13,7 +13,7 @@ from .wire import Certificate, StatementEnvelope
 
 
 class LateDecisions(LateVoting[Certificate]):
-    """The certificates that one host has fetched."""
+    """Has a lagging host vote on, and then adopt, the decisions that it fetched from peers."""
 
     def __init__(
         self,

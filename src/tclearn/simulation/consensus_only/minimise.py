@@ -103,7 +103,7 @@ def _smaller_trials(which: Property, trial: Trial) -> Iterator[Trial]:
 
 
 def _count_spare(trial: Trial) -> int:
-    """The hospitals that a quorum can do without, if all have the same flat quorum set."""
+    """How many hospitals may fail and leave a quorum, if all have the same flat quorum set."""
     common = trial.quorum_sets[trial.hospitals[0]]
     return common.entry_count - common.threshold
 

@@ -29,7 +29,10 @@ class OwnMonitor:
         """By instance, the user's protocol as it runs now; a restart replaces it."""
 
     def watch(self, instance: str, agreement: Agreement) -> Agreement:
-        """The agreement of an instance, with a check after each step if it is a user's."""
+        """Wrap a custom protocol so that its properties are checked after each step.
+
+        A built-in protocol is returned unchanged.
+        """
         if not isinstance(agreement, ProtocolPlugin):
             return agreement
         plugin = self._plugins[instance] = agreement

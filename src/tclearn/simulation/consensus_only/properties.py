@@ -41,7 +41,7 @@ class Violation:
 
 @dataclass(frozen=True, slots=True)
 class FalseAccusation(Violation):
-    """Evidence against an honest hospital, which violates a study's `accountability` too."""
+    """A node has accused an honest hospital; studies count that against `accountability` too."""
 
 
 class ObservedState(Protocol):

@@ -30,7 +30,10 @@ from .values import derive_proposal
 
 
 class RecordingPayload(TrialPayload):
-    """Keeps what the seal of a block needs, and waits until that is complete."""
+    """A `TrialPayload` that records a decision only once it could build a valid block for it.
+
+    That takes the proposal, the verdicts and a certificate of votes.
+    """
 
     def __init__(self, instance: str, shared: TrialContext) -> None:
         super().__init__(instance, shared)
@@ -86,7 +89,7 @@ class RecordingPayload(TrialPayload):
         )
 
     def validate(self, candidate: Digest) -> tuple[Cost, AwaitVerdict]:
-        """A random verdict on a model; the end has none, and is always sound."""
+        """Draw a random verdict on a model; the block that ends the ledger is always accepted."""
         cost, await_verdict = super().validate(candidate)
         if self._slot <= self._shared.trial.slots:
             return cost, await_verdict
@@ -120,7 +123,7 @@ class RecordingPayload(TrialPayload):
     # Statements
 
     def record(self, statement: Statement) -> None:
-        """Keep a statement of the node."""
+        """Store a statement that the node has signed; a proposal or verdict also for the block."""
         super().record(statement)
         self._keep(self._node, statement)
 
@@ -136,7 +139,7 @@ class RecordingPayload(TrialPayload):
         return effects
 
     def values(self) -> Sequence[Digest]:
-        """The values that a liar knows: without a proposal, only that of the empty block."""
+        """The digests that attackers may name; without a proposal, only the empty block's."""
         absent = self._shared.values(self._slot).absent
         first = next(iter(self._proposals[self._slot]), None)
         return (absent,) if first is None else (first.accepted, first.rejected, absent)

@@ -18,7 +18,10 @@ from .values import derive_slot_values
 
 
 def report_slow_voters(trial: Trial, plan: RunPlan, decisions: Iterable[Decision]) -> None:
-    """Report the faults that awaited a candidate, given the decisions of a correct hospital."""
+    """Log as having acted the voting faults whose hospitals were too slow to vote on a candidate.
+
+    `decisions` are those of a correct hospital.
+    """
     timeline = plan.timeline
     idle = {name for fault in plan.log.accounts() if not fault.acted for name in fault.hospitals}
     if not idle:

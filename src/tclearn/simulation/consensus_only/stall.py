@@ -11,7 +11,7 @@ from ..engine.turns import TurnCounter
 
 
 class StallWatch(TurnCounter):
-    """Watches a trial, and changes nothing in it."""
+    """Detects that a consensus-only run has stalled, without affecting the run."""
 
     def __init__(self, clock: Clock, plan: RunPlan, overdue: OverdueWatch, limit_us: int) -> None:
         """Watch until the time limit."""

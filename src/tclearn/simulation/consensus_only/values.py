@@ -67,7 +67,7 @@ def derive_proposal(slot: int, face: int, salt: int | None = None) -> Proposal:
 
 
 class LeaderViews:
-    """The face of the leader that each instance sees in bare mode, by slot."""
+    """Decides which of a leader's two proposals (faces) each instance sees, in bare mode."""
 
     def __init__(self, trial: Trial) -> None:
         self._hospitals = trial.hospitals
@@ -79,7 +79,7 @@ class LeaderViews:
         """By slot: its leader, whether that has two faces, and the partition that divides it."""
 
     def open(self, slot: int, now_us: int) -> None:
-        """Fix the faces of a slot when the first instance opens it."""
+        """Determine who sees which proposal in a slot, when the first instance opens it."""
         if slot in self._slots:
             return
         if self._reunites_sides:
@@ -91,7 +91,7 @@ class LeaderViews:
         self._slots[slot] = leader, has_two_faces, next(iter(partitions), None)
 
     def face_seen_by(self, slot: int, instance: str) -> int:
-        """Return 0 for the first face, 1 for the second."""
+        """Return which of the leader's two proposals an instance sees in a slot: 0 or 1."""
         leader, has_two_faces, partition = self._slots[slot]
         if partition is not None:
             return int(partition.affects(leader, instance))
@@ -100,7 +100,7 @@ class LeaderViews:
         return int(has_two_faces and hospital_of(instance) in self._far)
 
     def has_two_values(self, slot: int) -> bool:
-        """Whether a slot has two faces."""
+        """Whether hospitals see different values in a slot, through equivocation or a partition."""
         _, has_two_faces, partition = self._slots[slot]
         return has_two_faces or partition is not None
 
@@ -118,7 +118,7 @@ def find_poisons(timeline: FaultTimeline, leader: NodeId, slot: int) -> list[Poi
 
 
 def reason_of(accept: bool) -> str:
-    """The reason in a verdict."""
+    """The reason that a random verdict states for accepting or rejecting."""
     return REASON_SOUND if accept else "local-score"
 
 

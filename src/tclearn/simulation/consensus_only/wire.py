@@ -125,7 +125,7 @@ class Catalogue:
 
 @lru_cache(maxsize=2)
 def shared_catalogue(trust: CompiledQuorumSets, signature_bytes: int) -> Catalogue:
-    """The catalogue that the replications of one coalition share."""
+    """Return the cache of statements and sizes that all trials of one coalition share."""
     return Catalogue(trust, signature_bytes)
 
 

@@ -38,7 +38,7 @@ _HEADROOM: Final = 0.9
 
 @dataclass(frozen=True, slots=True)
 class ScorerShape:
-    """The public description of a model: its size, and no weight."""
+    """The public shape of an encrypted model: its sizes and scale, but none of its weights."""
 
     feature_count: int
     """Features of a record."""
@@ -166,7 +166,7 @@ def _sum_rotations(
 
 
 def _doubling(start: int, end: int) -> tuple[int, ...]:
-    """Powers of two times `start` below `end`."""
+    """Return `start`, 2 * `start`, 4 * `start` and so on, up to but excluding `end`."""
     return tuple(start << power for power in range((end // start).bit_length() - 1))
 
 

@@ -40,7 +40,7 @@ class Arithmetic:
     levels_left: int
     """The multiplications that the result could still undergo."""
     precision_bits: int
-    """The binary places after the point that the noise has left of the least exact score."""
+    """The number of correct binary places in the decrypted score that has the largest error."""
 
     def rows(self) -> tuple[tuple[str, str], ...]:
         """The counts and the precision in words, each under its name."""

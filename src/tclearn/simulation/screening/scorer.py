@@ -27,7 +27,7 @@ Floats = NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Scorer:
-    """The function that is computed under encryption."""
+    """A model as a polynomial that CKKS can evaluate: a weighted sum, or sums of squares."""
 
     plus: Floats
     """float64[h, d + 1], the last column for a feature that is always 1: a weighted sum if

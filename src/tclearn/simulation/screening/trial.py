@@ -53,7 +53,9 @@ def screen_test_set(
     seed: int,
     advance: Callable[[], None] = lambda: None,
 ) -> Screening:
-    """Screen patients of T with the model in a file; it is fitted on G, which all members know.
+    """Classify `count` test patients under homomorphic encryption, with the model in `file`.
+
+    The model's polynomial approximation is fitted on G, which all members know.
 
     Raises:
         ScenarioError: T is empty.
@@ -66,7 +68,7 @@ def screen_test_set(
 def predict_screening(
     cohort: Cohort, file: bytes, cut_off: CutOff | None, count: int, seed: int, worst_error: float
 ) -> dict[str, Any]:
-    """The results of `screen_test_set` that plaintext determines, under their keys in JSON.
+    """Predict the results of `screen_test_set` without encryption, under their keys in JSON.
 
     A result is omitted if noise of `worst_error` in the decrypted scores can change it.
     """
@@ -212,7 +214,7 @@ def _diagnoses(
 
 
 def sample_rows(patient_count: int, count: int, seed: int) -> Rows:
-    """Return the rows of this number of patients, or of all if there are fewer."""
+    """Return `count` random rows out of `patient_count`, sorted; all if there are fewer."""
     return np.sort(stream(seed, "screened").permutation(patient_count)[:count])
 
 
