@@ -40,12 +40,12 @@ _STATUS: Final[ContextVar[Status]] = ContextVar("tclearn-status")
 
 
 def current_status() -> Status:
-    """The status of the work in progress; outside any, one that nobody reads."""
+    """Return the `Status` of the enclosing `heartbeat`; outside any, a throwaway one."""
     return _STATUS.get(Status())
 
 
 def is_beating() -> bool:
-    """Whether some work is already showing its progress."""
+    """Whether this code runs inside a `heartbeat`, which is in charge of showing progress."""
     return _STATUS.get(None) is not None
 
 

@@ -196,7 +196,7 @@ class _CallOnLoad:
 
 
 class DaskEngine:
-    """The workers of a scheduler; a call whose worker is lost or unsuitable runs on another one."""
+    """Runs calls on a Dask cluster; a call whose worker is lost or unsuitable moves to another."""
 
     def __init__(self, client: Any, cluster: Any, name: str) -> None:
         self._client = client
@@ -240,7 +240,7 @@ class DaskEngine:
         return refusals
 
     def _set_aside(self, refusals: Mapping[str, BaseException]) -> bool:
-        """Send calls to other workers than these, and say why; False if there is no other."""
+        """Avoid the workers in `refusals`, and tell the user why; False if no other is left."""
         newly_refused = sorted(refusals.keys() - self._unsuitable)
         self._unsuitable.update(refusals)
         if not self._list_workers():
@@ -267,7 +267,7 @@ class DaskEngine:
 
     @property
     def backlog(self) -> int:
-        """The number of needed calls to keep submitted; raises `WorkersLost` like `capacity`."""
+        """How many calls to keep submitted, so a cluster can grow; may raise `WorkersLost`."""
         return self.capacity + QUEUED_MAX
 
     def _list_workers(self) -> list[str]:

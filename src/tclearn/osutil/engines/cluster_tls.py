@@ -14,7 +14,10 @@ from typing import Any
 
 @cache
 def isolate_tls_errors() -> None:
-    """Empty the queue whenever Tornado, which carries Dask's connections, closes a TLS stream."""
+    """Patch Tornado, which carries Dask's connections, to clear OpenSSL's errors on closing.
+
+    The thread's error queue is then emptied whenever a TLS stream closes.
+    """
     stream_class = import_module("tornado.iostream").SSLIOStream
     close_fd = stream_class.close_fd
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

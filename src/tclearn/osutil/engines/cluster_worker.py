@@ -51,7 +51,7 @@ def name_worker() -> str:
 
 
 def make_call(call: bytes, versions: Mapping[str, str]) -> Any:
-    """Make a pickled call for a client that has these versions.
+    """Run a pickled call in this Dask worker's child process, if `versions` match the worker's.
 
     Raises:
         EngineError: This worker has other versions, or has crashed too often.

@@ -89,7 +89,10 @@ def has_failed(done: Future[Any]) -> bool:
 
 
 def vet[Result](done: Future[Result], check: Callable[[Result], None]) -> Future[Result]:
-    """Return a call that has ended, or a failed one if `check` refuses the worker of its result."""
+    """Pass a finished future's result to `check`; return the future unless it is refused.
+
+    If `check` raises an `EngineError` about the worker, a new future with that error is returned.
+    """
     try:
         if not has_failed(done):
             check(done.result())
@@ -101,7 +104,7 @@ def vet[Result](done: Future[Result], check: Callable[[Result], None]) -> Future
 
 @contextmanager
 def naming_lost_call(name: str) -> Iterator[None]:
-    """Add the name of a call to the error that it has lost its worker too often."""
+    """Add `name` as a note to a `CallKeepsFailing` error that is raised in the block."""
     try:
         yield
     except CallKeepsFailing as error:

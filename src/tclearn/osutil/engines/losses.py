@@ -9,7 +9,7 @@ from weakref import WeakKeyDictionary
 
 
 class LossCounter:
-    """The losses of each call. A call that is submitted again is recognised by its content."""
+    """Counts how often each call lost its worker. A resubmitted call is known by its pickle."""
 
     def __init__(self) -> None:
         self._calls: WeakKeyDictionary[Future[Any], Callable[[], Any]] = WeakKeyDictionary()
@@ -21,13 +21,13 @@ class LossCounter:
         self._calls[future] = call
 
     def count(self, lost: Future[Any], incident: Hashable) -> int:
-        """Record a loss, and return the number of different incidents that its call has met."""
+        """Record that a call was lost in `incident`; return its number of distinct incidents."""
         incidents = self._incidents[_identify(self._calls.pop(lost, None))]
         incidents.add(incident)
         return len(incidents)
 
     def count_earlier(self, call: Callable[[], Any]) -> int:
-        """The number of different incidents that a call has met so far."""
+        """The number of distinct incidents, such as crashed pools, that have lost a call."""
         return len(self._incidents.get(_identify(call), ())) if self._incidents else 0
 
 

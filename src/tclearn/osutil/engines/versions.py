@@ -8,7 +8,7 @@ from .engine import EngineError
 
 
 def describe_versions(*, learning: bool) -> dict[str, str]:
-    """Name the libraries, kernels and sources of this process; only `learning` loads torch."""
+    """Return this process's versions of libraries, kernels and sources; `learning` loads torch."""
     return {**environment(learning=learning), "sources": sources().hex()[:16]}
 
 
