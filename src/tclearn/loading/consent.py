@@ -38,7 +38,7 @@ class PatientIndex:
 
 
 def assign_hospitals(dataset: Dataset, division: Division, patients: Labels) -> Labels:
-    """The hospital of each row. Patients of G and T are dealt to the hospitals of their site."""
+    """Return each row's hospital. Patients of G and T are spread over their site's hospitals."""
     hospital_numbers = np.full(len(dataset), -1, np.int64)
     for number, (train, local) in enumerate(division.hospitals):
         hospital_numbers[train] = hospital_numbers[local] = number
@@ -88,7 +88,7 @@ def withdrawal_rounds(
 
 
 def listed_ids(withdrawal: Withdrawal, column: str | None) -> Iterator[tuple[str, str]]:
-    """Yield the place and the id of each patient that a withdrawal names.
+    """Yield each patient that a withdrawal lists, as (location for error messages, id).
 
     Raises:
         DataError: Its file cannot be read.
@@ -134,7 +134,10 @@ def _find_listed(
     hospital_number: int | None,
     remarks: list[str],
 ) -> Rows:
-    """The patients of a list. Where several sites use an id, it means the hospital's own."""
+    """Return the numbers of the patients in withdrawal list `number`, and add to `remarks`.
+
+    If several sites use an id, it means the patient of the list's own hospital.
+    """
     data, path = scenario.data, ("withdraw", number, "patients")
     by_site = data.partition == "by-site" and data.wards == 1
     similar = defaultdict(list)

@@ -19,7 +19,10 @@ _SPLIT_FIELDS: Final = frozenset(
 
 
 def describe_reading(data: DataSection) -> str:
-    """Return a text that is equal for sections which read the same data in the same way."""
+    """Return a cache key for a `data` section: its settings, without those for splitting.
+
+    Sections with equal keys read the same data in the same way.
+    """
     unread = dict.fromkeys([*_SPLIT_FIELDS, "sha256"], True)
     return data.model_dump_json(exclude={**unread, "arrivals": {"used"}})
 
@@ -38,12 +41,15 @@ def source_digest(data: DataSection, path: Path) -> Digest:
 
 
 def salt_digest(plain: Digest, salt: str | None) -> Digest:
-    """Return a digest of patients' data that confirms no guess without the scenario's `salt`."""
+    """Salt a digest of patients' data, so that nobody without `salt` can confirm a guess of them.
+
+    If `salt` is None, the digest is returned unchanged.
+    """
     return plain if salt is None else digest("tclearn/salted/v1", [salt, plain])
 
 
 def source_input(data: DataSection, path: Path) -> Input:
-    """Describe one of `data.files` with all that belongs to it."""
+    """Return the `Input` that hashes and guards one of `data.files`, with any images it names."""
     if data.folders:
         return folder_input(path, data.behaviour)
     if data.image is None:
@@ -57,7 +63,7 @@ def source_input(data: DataSection, path: Path) -> Input:
 
 
 def folder_input(folder: Path, semantics: Semantics = CURRENT_SEMANTICS) -> Input:
-    """Describe a folder by the names and contents of only the files that are read."""
+    """Return the `Input` of an image folder; it hashes names and contents of the files read."""
     from tclearn.datasets.images.folders import list_folder, relative_name  # loads numpy
 
     def list_paths() -> list[Path]:

@@ -45,7 +45,7 @@ _ROWS_PER_VALUE_MIN: Final = 5
 
 
 def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> None:
-    """Refuse data that are not settled, and pass each remark on them to `warn` once.
+    """Check users' data before training: refuse open problems, and pass each remark to `warn` once.
 
     Of the scenarios that read the same data in the same way, the first is reviewed in full. The
     others add their remarks on arrivals and withdrawals; a study's plan notes lost categories.
@@ -71,7 +71,10 @@ def review_data(scenarios: Iterable[Scenario], warn: Callable[[str], None]) -> N
 
 
 def list_id_columns(sections: Iterable[DataSection]) -> Iterator[str | None]:
-    """Yield the patient columns, and each column that chooses a set by values of a few rows each.
+    """Yield the columns whose values may identify patients.
+
+    These are `data.patient`, and any column that selects the test set or the shared validation set
+    by values that have only a few rows each.
 
     Raises:
         DataError: The data cannot be read.
@@ -93,7 +96,7 @@ def _describe_timeline(scenario: Scenario) -> str:
 
 
 def _review(scenario: Scenario) -> Iterator[str]:
-    """Yield the remarks on a scenario's files, unless they are refused."""
+    """Check a scenario's data files: raise on an open problem, and otherwise yield the remarks."""
     data = scenario.data
     # The reader would refuse a table's undeclared column of ids, and advise dropping it.
     for question in list_patient_questions(data, read_data(data) if data.has_arrays else None):
@@ -126,7 +129,10 @@ def _review(scenario: Scenario) -> Iterator[str]:
 
 
 def list_patient_questions(data: DataSection, arrays: Dataset | None = None) -> list[Finding]:
-    """Return the question who the patients are, unless the section or its arrays answer it."""
+    """Return a finding that asks which rows belong to one patient, unless that is known.
+
+    The `data` section or the `arrays` may answer it, in which case the list is empty.
+    """
     if data.patient is not None:
         return []
     if data.has_arrays and arrays is not None:
@@ -137,7 +143,7 @@ def list_patient_questions(data: DataSection, arrays: Dataset | None = None) -> 
 
 
 def examine_section(data: DataSection, dataset: Dataset) -> list[Finding]:
-    """Return the findings on the data that a section has read, which have their task."""
+    """Run the data checks on `dataset`, which was read from `data` and already has its task."""
     is_array = data.has_arrays and not dataset.image_shape
     is_array = is_array and (data.prepare.scale or not holds_ids(dataset))
     spec = build_table_spec(data) if data.has_tables or is_array else None
@@ -158,7 +164,7 @@ def examine_section(data: DataSection, dataset: Dataset) -> list[Finding]:
 
 
 def advise_on_scenario(data: DataSection, unsettled: Sequence[Finding]) -> str:
-    """Introduce the findings that stop a run, with the settings that settle or confirm them."""
+    """Begin the error message for data with open problems, and name the settings that fix them."""
     advice = advise_on_stops(data, unsettled, list_answers(unsettled))
     return f"Nothing can run, because a wrong guess would spoil the model. {advice}"
 
@@ -166,7 +172,7 @@ def advise_on_scenario(data: DataSection, unsettled: Sequence[Finding]) -> str:
 def advise_on_stops(
     data: DataSection, stops: Sequence[Finding], answers: Iterable[str] = ()
 ) -> str:
-    """Say which settings settle some findings, and then which accept the data as they are."""
+    """Advise which settings resolve the blocking findings, or confirm the data as they are."""
     settings, advice = [*answers], "Settle each point below"
     if data.has_tables:
         from tclearn.datasets.checks.declaring import apply_declarations, list_declarations  # Arrow
@@ -201,7 +207,7 @@ def list_answers(findings: Iterable[Finding]) -> Iterator[str]:
 
 
 def format_confirmation(data: DataSection, findings: Sequence[Finding]) -> str:
-    """Return the settings that accept some findings too; empty if they would change nothing."""
+    """Format the settings that confirm `findings` as harmless; empty if they change nothing."""
     entries, real = [*data.confirmed], dict(data.missing.real)
     for finding in findings:
         if codes := list_codes(finding):

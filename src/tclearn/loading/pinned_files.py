@@ -50,7 +50,7 @@ def pin_checkpoints(code: Collection[str], scenario: Scenario) -> Pins:
 
 
 def note_unpinned(code: Collection[str], scenario: Scenario) -> Iterator[str]:
-    """Yield a note on the checkpoints that `pin_checkpoints` leaves out."""
+    """Warn if checkpoints are not checked for changes, because custom code may write files."""
     names = sorted({path.name for path in _list_checkpoints(code, scenario)})
     if names and (writer := _find_writer(code, scenario)):
         yield (
@@ -76,7 +76,7 @@ def _list_checkpoints(code: Iterable[str], scenario: Scenario) -> list[Path]:
 
 @contextmanager
 def checkpoints_unchanged() -> Iterator[None]:
-    """Guard the pinned checkpoints during a whole computation, since code may read at any time."""
+    """Fail if a pinned checkpoint changes during the block; custom code may read it any time."""
     paths = [Path(key.path) for key in current_pins() if key.reading == CHECKPOINT]
     with ExitStack() as stack:
         for path in paths:

@@ -12,7 +12,7 @@ _SHOW: Final[ContextVar[Show]] = ContextVar("show_reading", default=nullcontext)
 
 @contextmanager
 def watching_reading(show: Show) -> Iterator[None]:
-    """Within this context, read data files inside of `show()`."""
+    """Within this context, wrap every reading of data files in the progress display `show()`."""
     token = _SHOW.set(show)
     try:
         yield
@@ -21,5 +21,5 @@ def watching_reading(show: Show) -> Iterator[None]:
 
 
 def showing_reading() -> AbstractContextManager[object]:
-    """The context in which data files are read."""
+    """Return the progress display to enter while reading data files; by default a no-op."""
     return _SHOW.get()()

@@ -1,4 +1,4 @@
-"""Chooses how a starter scales images, and how its network trains on them.
+"""Chooses image scaling and training settings for the scenario that `data check` proposes.
 
 The length of a round is a number of steps, because an epoch of a small site has only a few.
 """
@@ -20,7 +20,7 @@ _SMALL_VOLUME_VALUES_MAX: Final = 32**3
 
 
 def propose_scaling(dataset: Dataset, prepare: PrepareSection) -> dict[str, Any]:
-    """Return the key `normalise`, unless the default suits the images or somebody has chosen."""
+    """Propose `data.prepare.normalise` for images; empty if it is already set or not needed."""
     if prepare.normalise or dataset.channel_names or dataset.is_time_series:
         return {}
     method = choose_normalisation(dataset)

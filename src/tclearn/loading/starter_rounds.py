@@ -1,4 +1,4 @@
-"""Decides whether the linear model of a starter trains in many short rounds.
+"""Decides whether the scenario that `data check` proposes trains a linear model in short rounds.
 
 Two kinds of table need them. With many columns for its rows, a hospital overfits in a long round.
 If the sites differ in a numeric outcome, a long round leads each hospital to the best weights for
@@ -60,7 +60,10 @@ def shorten_rounds(
 
 
 def choose_rounds(scenario: Mapping[str, Any], training: Choices) -> dict[str, int]:
-    """Return the `rounds` key if a scenario has none, and has kept a choice of few steps."""
+    """Return the `rounds` that make up for a proposal of few local steps; else an empty dict.
+
+    It is empty too if the user has set `rounds`, or has changed the steps.
+    """
     steps = training.get("steps")
     if steps not in (_AGAINST_OVERFITTING, _AGAINST_DRIFT) or "rounds" in scenario:
         return {}

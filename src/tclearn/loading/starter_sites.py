@@ -1,4 +1,6 @@
-"""Makes the user's sites the hospitals of a starter, and merges those that cannot be one.
+"""Turns the data's sites into the hospitals of the scenario that `data check` proposes.
+
+It merges sites that are too small for a hospital, or whose names differ only in spelling.
 
 T is the test set.
 """
@@ -65,7 +67,7 @@ def fit_sites(given: MergedSites, reread: Reread, fractions: Fractions, wards: i
 
 
 def keeps_sites(request: StarterRequest, dataset: Dataset) -> bool:
-    """Whether each site is large enough for a hospital, and the user wants no others."""
+    """Whether the sites can be the hospitals: each is large enough, and the user set no number."""
     try:
         sizes = count_site_patients(dataset, fractions_of(request.data)).values()
     except SplitError:
@@ -132,7 +134,7 @@ def _merge_small_sites(
 def _group_all_sites(
     given: MergedSites, reread: Reread, fractions: Fractions, patients_min: int
 ) -> MergedSites | None:
-    """Deal whole sites to a few hospitals of similar size; None if they do not fill two."""
+    """Group whole sites into a few hospitals of similar size; None if they do not fill two."""
     sizes = count_site_patients(given.dataset, fractions)
     for group_count in range(min(PROPOSED_MAX, len(sizes) - 1), 1, -1):
         groups: list[list[str]] = [[] for _ in range(group_count)]

@@ -32,7 +32,7 @@ from .consent import PatientIndex, assign_hospitals, withdrawal_rounds
 
 
 def assign_blocks(scenario: Scenario, dataset: Dataset, division: Division, seed: int) -> Labels:
-    """The block in which each row arrives, int64[n]."""
+    """Return the number of the batch of records (block) in which each row arrives, int64[n]."""
     section, calendar = scenario.data.arrivals, _calendar(scenario)
     if section is None or calendar is None:
         return np.zeros(len(dataset), np.int64)
@@ -57,7 +57,9 @@ def build_timeline(
     preparation: Preparation,
     seed: int,
 ) -> Timeline:
-    """The timeline of a scenario. Without `ids`, patients are numbered from 1.
+    """Build the `Timeline`: each set's records, with when they arrive and when they are withdrawn.
+
+    Without `ids`, patients are numbered from 1.
 
     Features are scaled by the first block alone: later ones are unknown at the start.
 
