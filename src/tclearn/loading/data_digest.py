@@ -19,10 +19,7 @@ _SPLIT_FIELDS: Final = frozenset(
 
 
 def describe_reading(data: DataSection) -> str:
-    """Return a cache key for a `data` section: its settings, without those for splitting.
-
-    Sections with equal keys read the same data in the same way.
-    """
+    """Return a cache key that is equal for `data` sections which read the same data alike."""
     unread = dict.fromkeys([*_SPLIT_FIELDS, "sha256"], True)
     return data.model_dump_json(exclude={**unread, "arrivals": {"used"}})
 
@@ -41,10 +38,7 @@ def source_digest(data: DataSection, path: Path) -> Digest:
 
 
 def salt_digest(plain: Digest, salt: str | None) -> Digest:
-    """Salt a digest of patients' data, so that nobody without `salt` can confirm a guess of them.
-
-    If `salt` is None, the digest is returned unchanged.
-    """
+    """Salt a digest of patients' data, if there is a `salt`, so that it confirms no guess."""
     return plain if salt is None else digest("tclearn/salted/v1", [salt, plain])
 
 

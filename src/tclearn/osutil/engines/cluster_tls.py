@@ -14,10 +14,7 @@ from typing import Any
 
 @cache
 def isolate_tls_errors() -> None:
-    """Patch Tornado, which carries Dask's connections, to clear OpenSSL's errors on closing.
-
-    The thread's error queue is then emptied whenever a TLS stream closes.
-    """
+    """Patch Tornado, Dask's transport, to clear OpenSSL's error queue when a TLS stream closes."""
     stream_class = import_module("tornado.iostream").SSLIOStream
     close_fd = stream_class.close_fd
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

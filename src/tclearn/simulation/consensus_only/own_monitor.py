@@ -29,10 +29,7 @@ class OwnMonitor:
         """By instance, the user's protocol as it runs now; a restart replaces it."""
 
     def watch(self, instance: str, agreement: Agreement) -> Agreement:
-        """Wrap a custom protocol so that its properties are checked after each step.
-
-        A built-in protocol is returned unchanged.
-        """
+        """Wrap a custom protocol to check its properties after each step; leave others alone."""
         if not isinstance(agreement, ProtocolPlugin):
             return agreement
         plugin = self._plugins[instance] = agreement

@@ -21,10 +21,7 @@ from .wiretap import MESSAGE_SIZE_MAX, WireFrame, Wiretap, read_frames
 
 
 class WireMeter(Wiretap):
-    """Counts the bytes sent, and those an eavesdropper can read now or after breaking X25519.
-
-    Unlike a `Wiretap`, it keeps no frames.
-    """
+    """A wiretap that only counts bytes: sent, readable now, and readable if X25519 is broken."""
 
     def __init__(
         self,

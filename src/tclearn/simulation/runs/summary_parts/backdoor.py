@@ -27,10 +27,7 @@ def measure_success(run: StoppedRun) -> int | None:
 
 
 def measure_control(run: StoppedRun) -> int | None:
-    """Return the best trigger's success rate on the unattacked `pooled` baseline.
-
-    It is None without a backdoor or without baselines.
-    """
+    """Return the best trigger's success on the unattacked `pooled` baseline, if both exist."""
     on_test = run.outcome.on_test
     if on_test is None or not on_test.triggers:
         return None
