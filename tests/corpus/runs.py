@@ -55,6 +55,7 @@ from .reviews import REVIEWS
 from .seals import convicted, islands
 from .selection import SELECTION
 from .sheets import SHEETS
+from .voters import VOTERS
 from .withdrawn import WITHDRAWN
 
 SUMMARY = SUMMARY_FILE
@@ -745,5 +746,5 @@ RUNS: Mapping[str, tuple[Attack, str]] = {
         (chain_alone, ""),
         (authority_alone, ""),
     )
-} | {**HIDDEN, **MEMBERS, **REVIEWS, **SELECTION, **SHEETS, **WITHDRAWN}
+} | {**HIDDEN, **MEMBERS, **REVIEWS, **SELECTION, **SHEETS, **VOTERS, **WITHDRAWN}
 """An attack and its exact findings: code, node, height."""

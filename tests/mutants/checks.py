@@ -822,6 +822,12 @@ CHECKS = (
         "test_a_record_may_be_damaged_from_the_first_byte_after_the_barrier",
     ),
     Check(
+        "ledger/audit/power_failure:excuse_lost_writes: yield from _excuse(damaged, "
+        "'its last writes')",
+        "tests/ledger/audit/test_excuses.py::"
+        "test_a_run_that_keeps_its_work_needs_no_barrier_to_be_excused",
+    ),
+    Check(
         "ledger/audit/reading:_open_replicas: {pin.source for pin in renewed if pin.content is "
         "None} without pin.content is None",
         "tests/ledger/audit/test_witnesses.py::"

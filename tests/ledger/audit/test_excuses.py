@@ -3,6 +3,7 @@
 import pytest
 
 from tclearn.ledger.audit.permissions import DENIED
+from tclearn.ledger.audit.target import UNFINISHED_FOLDER
 from tclearn.ledger.format.block import encode_block
 from tclearn.ledger.format.record import frame
 from tclearn.ledger.storage.barrier import BARRIER_FILE
@@ -72,6 +73,15 @@ def test_no_write_is_lost_in_an_anchored_or_finished_run(stopped):
     assert not is_excused(stopped.run, anchor=anchored(stopped.forge, stopped.blocks[:2]))
     summarise(stopped, stopped.blocks)
     assert not is_excused(stopped.run)
+
+
+def test_a_run_that_keeps_its_work_needs_no_barrier_to_be_excused(stopped):
+    (stopped.run / BARRIER_FILE).unlink()
+    flip(stopped, 1, 0, 1)
+    assert audit(stopped.run).exit_status == 1
+    (stopped.run / UNFINISHED_FOLDER).mkdir()
+    report = audit(stopped.run)
+    assert (report.exit_status, report.findings) == (3, ())
 
 
 def test_a_power_failure_forges_no_signature(stopped):
