@@ -131,5 +131,6 @@ SEMANTICS_OF_RELEASES: Final = {
     "0.15.1": 14,
     "0.15.2": 14,
     "0.16.0": 14,
+    "0.17.0": 14,
 }
 """The default of `data.semantics` in each release."""
