@@ -69,7 +69,7 @@ def probability_sentence(risk: FailureProbabilities) -> str:
 def format_probability(probability: float | None) -> str:
     """Format a probability with two significant digits."""
     if probability is None:
-        return "a probability that takes too long to compute"
+        return "unknown (it takes too long to compute)"
     return f"{100 * probability:.2g} %" if probability < 0.995 else "100 %"
 
 

@@ -27,7 +27,7 @@ from ..schema.data_section import (
 
 
 def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Check that the source is known, and that column keys are used only with a table."""
+    """Check that the data keys suit the source; column keys, for example, need a table."""
     if data.redraw and data.source not in REDRAWN:
         yield ("data", "redraw"), f"needs a generated data set: {', '.join(REDRAWN)}"
     if data.patient != EACH_ROW and split_words(data.patient or "") == split_words(EACH_ROW):

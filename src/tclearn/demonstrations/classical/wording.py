@@ -43,7 +43,7 @@ def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> O
         *([("refused", run.refused)] if run.refused else []),
         ("model", f"{percent(run.test_score)} on held-out records"),
         ("eavesdropper", f"{today}, {run.recorder_reads_later} once X25519 is broken"),
-        ("learner", f"{learned}; in `tclearn run quickstart` no record leaves its hospital"),
+        ("learner", f"{learned}; in `tclearn run quickstart`, training records stay local"),
     ]
 
     title = f"{cohort}: {len(SOURCES)} sources, one learner; {_SUITES[suite]}, AES-256-GCM, SHA-256"
