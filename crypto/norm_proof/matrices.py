@@ -51,7 +51,7 @@ class Matrices:
     params: Params
     """The parameters that the matrices belong to."""
     digest: Digest
-    """The digest of the seed and the parameters; pp in the specification."""
+    """The digest of the seed and the parameters, hashed under the label "pp"."""
     a: Hat = field(repr=False)
     """A, which commits to the blocks, without its identity part: kappa rows, m + lambda columns."""
     s: Hat = field(repr=False)

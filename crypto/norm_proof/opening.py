@@ -38,7 +38,10 @@ def open_blocks(matrices: Matrices, hats: Hat, vector: Ints) -> Ints:
 
 
 def open_slack(matrices: Matrices, hats: Hat, vector: Ints, *, split: bool) -> Ints:
-    """Apply the commitment matrix S to a vector's slack and its randomness: int64[kappa, 256]."""
+    """Apply the commitment matrix S to a vector's slack and its randomness, together v_a.
+
+    The result is S v_a, residues int64[kappa, 256].
+    """
     start = matrices.params.payload
     stop = start + matrices.s.shape[2]
     product = apply(matrices.s, np.ascontiguousarray(hats[:, start:stop]), split=split)[:, 0]

@@ -172,7 +172,7 @@ class Params:
 
     @cached_property
     def equations(self) -> int:
-        """L: the number of sum-of-squares equations, each with one ring element of slack.
+        """L: the number of weighted sums of squares, each with one ring element of slack.
 
         One for each layer, one for the randomness, then three for each inequality. Older editions
         have none for the randomness, and one for an inequality.
@@ -230,7 +230,10 @@ class Params:
 
     @cached_property
     def rows_2(self) -> int:
-        """The number of cross terms that the prover commits to in step 3: D_i, E_ij, E_0i, E_00."""
+        """The number of garbage terms that the prover commits to in step 3.
+
+        They are the coefficients D_i, E_ij, E_0i and E_00 of a polynomial in the challenges.
+        """
         return (self.blocks + 1) * (self.blocks + 2) // 2
 
     @cached_property
@@ -297,7 +300,10 @@ class Params:
 
     @cached_property
     def hiding2(self) -> Fraction:
-        """The largest squared norm of the garbage commitment's randomness s, of variance 1."""
+        """The largest squared norm of the garbage commitment's randomness s.
+
+        Each entry of s has variance 1.
+        """
         return Fraction(106, 100) ** 2 * (self.hiding_columns * N)
 
     @cached_property

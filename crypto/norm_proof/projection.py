@@ -85,7 +85,7 @@ def project(chunks: Sequence[Chunk], blocks: Ints) -> Ints:
 
 
 def rho_limbs(rho: Ints) -> Rows:
-    """Split the projections' weights rho_k, int64[3, 256], into digits: float32[12, 256]."""
+    """Split the projection weights rho_k, residues int64[3, 256], into digits: float32[12, 256]."""
     return np.ascontiguousarray(
         balanced_limbs(centre(rho), RHO_LIMBS, RHO_LIMB_BITS)
         .reshape(-1, PROJECTIONS)

@@ -243,7 +243,10 @@ def combine(matrices: Matrices, witness: Witness, projected: Projected) -> Combi
 
 
 def _masked_sums(weights: Weights, projected: Projected, inner: Ints, diagonal: Ints) -> Ints:
-    """Evaluate the weighted equations without their constants, and mask them: int64[3, 256]."""
+    """Evaluate the weighted equations without their constants, and mask them.
+
+    The result is h_k before the constants are subtracted, residues int64[3, 256].
+    """
     squared = sum_residues(diagonal, 1)
     norms = sum_residues(multiply(weights.mu[:, :, None], squared[None]), 1)
     mixed = sum_residues(multiply(weights.theta[:, :, None], modulo(projected.y_3)[None]), 1)
@@ -304,7 +307,10 @@ def open_masked(
 
 
 def mask_terms(matrices: Matrices, witness: Witness, combined: Combined, hats: Hat) -> Ints:
-    """Compute the cross terms with the mask y, E_0i and E_00: residues int64[R + 1, 256]."""
+    """Compute the garbage terms that depend on the mask y.
+
+    They are E_0i and E_00, residues int64[R + 1, 256].
+    """
     params = matrices.params
     mixture = combined.mixture
     inner = inner_products(combined.phi, hats, split=True)[:, 0]  # <phi_k, y>
