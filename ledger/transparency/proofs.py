@@ -76,6 +76,8 @@ class InclusionProof:
 class LogProofFile:
     """A record's Merkle inclusion proof with a signed checkpoint, as stored in a proof file.
 
+    To verify it, a reader also needs the record and a policy.
+
     Raises:
         LogProofError: A field cannot be written to the file.
     """

@@ -267,7 +267,11 @@ class DaskEngine:
 
     @property
     def backlog(self) -> int:
-        """How many calls to keep submitted, so a cluster can grow; may raise `WorkersLost`."""
+        """How many needed (not speculative) calls to keep submitted, so that a cluster can grow.
+
+        Raises:
+            WorkersLost: The scheduler is gone.
+        """
         return self.capacity + QUEUED_MAX
 
     def _list_workers(self) -> list[str]:

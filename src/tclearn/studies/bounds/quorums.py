@@ -85,7 +85,10 @@ class Quorums:
                 return self._leaves_two(len(faulty)) and satisfies(faulty, overlap(self.common))
 
     def share_that_can(self, power: Power, count: int) -> float | None:
-        """The share of all sets of `count` hospitals that can do the attack; None if unknown."""
+        """The share of all sets of `count` hospitals that can do the attack.
+
+        The result is None if there are too many sets to try.
+        """
         if self.is_halted:
             return float(power in ("halt", "cut"))
         total = comb(len(self._trust), count)

@@ -34,8 +34,9 @@ def find_threshold_and_harms(
 ) -> tuple[ModelThreshold, ShownHarms]:
     """Find the model's threshold, counting targeted attacks, and measure those attacks' harm.
 
-    If it tolerates nobody, the harms are those that have shown this. If silence has shown it
-    instead, they are those of as many poisoners as the mean score tolerates.
+    The harm is measured with as many attackers as the model tolerates. If it tolerates nobody, the
+    harms are those that have shown this. If silence has shown it instead, they are those of as many
+    poisoners as the mean score tolerates.
 
     Args:
         find_threshold: Finds the threshold, given the plans that rival the search's winners.

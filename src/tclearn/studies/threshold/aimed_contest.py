@@ -97,7 +97,10 @@ class Contest:
         ]
 
     def read_control(self, attempt: Attempt) -> float:
-        """The victims' mean error rate without attackers, on the seeds used to choose attacks."""
+        """The victims' mean error rate without attackers, on the seeds used to choose attacks.
+
+        The attempt must be one that `admit` has returned.
+        """
         seeds = self._list_testing_seeds(attempt, self._choosing_seeds)
         return fmean(self._read_rate(self._controls[attempt.victims][seed]) for seed in seeds)
 
@@ -144,7 +147,10 @@ class Contest:
         ]
 
     def measure(self, attempt: Attempt) -> tuple[AimedHarm, Scenario]:
-        """Measure an attempt's harm on fresh seeds; also return the scenario of its worst run."""
+        """Measure an attempt's harm on fresh seeds; also return the scenario of its worst run.
+
+        The attempt must be one that `admit` has returned.
+        """
         plan = attempt.plan
         seeds = self._list_testing_seeds(attempt, self._seeds)
         controls = [self._controls[attempt.victims][seed] for seed in seeds]
