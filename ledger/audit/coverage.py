@@ -109,7 +109,10 @@ def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ..
 def measure_coverage(
     replica: ReplicaAudit, level: Level, anchor: Anchor | None, policy: Policy | None
 ) -> Coverage:
-    """Count how many of a replica's blocks its checkpoint, the anchor and the policy cover."""
+    """Count how many of a replica's blocks its checkpoint, the anchor and the policy cover.
+
+    Whether they match the blocks is checked elsewhere, where a contradiction is a finding.
+    """
     if level < Level.L1:
         return Coverage()
     checkpoint_size = replica.signed_size

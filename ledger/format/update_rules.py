@@ -36,7 +36,7 @@ class AdaptiveRule:
     """The share of updates that should be shorter than the bound, in millionths."""
 
     def step_after(self, step: int, short_count: int, author_count: int) -> int:
-        """Return the bound's step after a round in which `short_count` updates were below it."""
+        """Return the bound's next step, if `short_count` authors reported an update below it."""
         surplus = short_count * _MILLION - author_count * self.quantile_ppm
         if surplus > 0:
             step += 1  # too many updates were short, so the bound falls

@@ -61,7 +61,7 @@ class UnmaskingProgress:
 
 @dataclass(slots=True)
 class Memory:
-    """The in-memory state that a hospital carries between slots; a crash erases it."""
+    """What a hospital carries between slots, besides its ledger and pools; a crash erases it."""
 
     training: Training | None = None
     """The newest training that is not signed yet."""

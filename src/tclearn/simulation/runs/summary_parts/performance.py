@@ -155,7 +155,10 @@ def _format_risk(risk: float) -> str:
 
 
 def describe_cut_off(probability: float) -> str:
-    """Format a classification threshold; one close to 1 keeps the digits that tell it from 1."""
+    """Format a classification threshold, and say on which set it was chosen.
+
+    A threshold close to 1 keeps the digits that tell it from 1.
+    """
     is_near_one = 0.99 < probability < 1
     digits = 2 - math.floor(math.log10(1 - probability)) if is_near_one else 3
     return f"probability {probability:.{digits}g}, chosen on G"
