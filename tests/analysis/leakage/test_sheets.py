@@ -65,7 +65,7 @@ def test_encryption_hides_sheets_from_the_network_but_not_in_the_ledger(tmp_path
 
 def test_a_shared_copy_warns_of_the_scores(folder, tmp_path):
     warnings = tclearn.share(folder, tmp_path / "copy").warnings
-    assert sum("local validation set" in warning for warning in warnings) == 1
+    assert sum("exact scores" in warning for warning in warnings) == 1
 
 
 def test_json_has_the_scores_as_numbers(folder):

@@ -34,6 +34,7 @@ KINDS = {
     "in turn": ["training.scheme=sequential", "ledger.witnesses=2", "review={reviewers: 2}"],
     "selection": ["selection={}", "data.arrivals={rounds_per_year: 1}"],
     "guide": ["proof={guide: root}", "data.root_fraction=5 %"],
+    "voters": ["protocol.voters=4"],  # all have a seat, so that only L4 can tell another seed
     "masks": [
         "proof={norm_bound: 1.0, adaptive: {floor: 0.1}}",
         "protection={aggregation: masking}",
@@ -137,7 +138,9 @@ def test_every_change_is_a_finding_or_a_listed_exception(tmp_path, kind):
         elif not report.findings:
             assert find_exception(path), path
             assert set(report.gaps) > set(honest.gaps), path
-    assert {"run", "protocol", "round_count", "quorum_sets.hospital-1"} < set(contradicted)
+    # With voters, other quorum sets already break a rule of the chain.
+    trust = "voters.seed" if kind == "voters" else "quorum_sets.hospital-1"
+    assert {"run", "protocol", "round_count", trust} < set(contradicted)
 
 
 def test_those_changes_reach_every_field():
