@@ -125,7 +125,7 @@ def test_a_title_above_a_spanning_header_is_skipped(tmp_path):
 def test_a_repeating_redcap_form_is_named(tmp_path):
     lines = ["record_id,redcap_repeat_instrument,redcap_repeat_instance,age,crp,outcome"]
     for record in range(COUNT):
-        lines += [f"{record},,,{40 + record % 30},,{record % 2}", f"{record},labs,1,,4.{record},"]
+        lines += [f"{record},,,{40 + record % 31},,{record % 2}", f"{record},labs,1,,4.{record},"]
     file = written(tmp_path, lines)
     assert "120 rows are instances of the repeating REDCap form 'labs'" in check(file)["remarks"][0]
     data = "{source: clinics.csv, label: outcome, missing: {values: ['']}, columns: {drop: [%s]}}"
