@@ -49,7 +49,9 @@ replications: 2
 """
 SITES = """site,age,outcome
 """ + "".join(
-    f"{site},{row},{row % 2}\n" for row in range(60) for site in ("北京", "St. Mary", "Åre", "Lyon")
+    f"{site},{row}.{number},{row % 2}\n"
+    for row in range(60)
+    for number, site in enumerate(("北京", "St. Mary", "Åre", "Lyon"))
 )
 
 
