@@ -51,8 +51,8 @@ def test_the_scores_on_g_follow_the_model_in_force():
 
 def test_every_round_is_scored_and_no_model_twice(monkeypatch):
     scored = []
-    evaluate = watching.evaluate
-    monkeypatch.setattr(watching, "evaluate", lambda *given: scored.append(1) or evaluate(*given))
+    score = watching.score_on_test
+    monkeypatch.setattr(watching, "score_on_test", lambda *given: scored.append(1) or score(*given))
     scenario = planned(STUDY, "rounds=25", "validation.checks=[global]").families[0].task.scenario
     row = run_replication(scenario, "learning", scores_test_set=True).row
     assert list(row[TEST_CURVE]) == [str(number) for number in range(26)]
