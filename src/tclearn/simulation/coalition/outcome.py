@@ -104,8 +104,6 @@ class BlockView:
     """The scores in the block's sheets, by scorer and then by author."""
     invited: Invitation
     """The hospitals that are invited to the next round."""
-    committee: tuple[NodeId, ...]
-    """The voters that were drawn for the block; empty if all hospitals vote."""
 
 
 OnBlock: TypeAlias = Callable[[BlockView], None]

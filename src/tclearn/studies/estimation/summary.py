@@ -8,7 +8,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
-from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.formatting.humanize import plural
 
 from ..definition.family import Cell, Question, group_rivals
@@ -243,9 +242,8 @@ def _note_random_poisoners(
 
 def _note_uncharged_code(plan: StudyPlan) -> Iterator[str]:
     """Yield one note if a study reports the times of runs with custom rules or scores."""
-    sections = filter(None, (family.task.scenario.combination for family in plan.families))
     has_times = plan.study.fidelity == "full" and plan.kind not in ("rate", "threshold")
-    if has_times and any(is_plugin(rule) for section in sections for rule in section.rules):
+    if has_times and any(family.task.scenario.has_custom_rule for family in plan.families):
         yield (
             "Simulated times may favour custom code: a rule is charged no time, and a 'score' one "
             "validation for each update, whatever they compute"

@@ -9,7 +9,6 @@ from statistics import fmean, harmonic_mean
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.user_code.plugin_refs import is_plugin
 from tclearn.fl.aggregation.tolerance import uses_faulty
 from tclearn.fl.data import Cohort
 from tclearn.fl.data.partition import SAMPLES_MIN
@@ -71,7 +70,7 @@ def describe_equal_weights(scenario: Scenario, cohort: Cohort) -> str:
     """Say if a defence gives equal weights to hospitals of very different sizes; else empty."""
     if scenario.training.scheme != "fedavg" or scenario.equalising_section is None:
         return ""
-    if scenario.combination is not None and any(map(is_plugin, scenario.combination.rules)):
+    if scenario.has_custom_rule:
         return ""  # a custom rule may weight the updates by `round.row_counts`
     # An equally weighted mean is as noisy as if every hospital had the harmonic mean of the sizes.
     sizes = [len(share.train) for share in cohort.shares]
@@ -91,7 +90,7 @@ def _describe_not_finite(scenario: Scenario, outcome: Outcome) -> str:
 
 
 def _count_not_finite(scenario: Scenario, outcome: Outcome) -> int:
-    if scenario.combination is None or not any(map(is_plugin, scenario.combination.rules)):
+    if not scenario.has_custom_rule:
         return 0
     rejected = filter(is_voted_down, outcome.rounds)
     return sum(Reason.NOT_FINITE in row.reject_reasons for row in rejected)
